@@ -10,7 +10,12 @@ import type { Command, Option } from 'commander'
 import { createProgram } from '../../cli/program.ts'
 import type { Call, Subcommand } from '../../cli/shared/subcommand.ts'
 import type { Kind } from '../../src/fleet/verdict/findings.ts'
-import { COMMANDS, type Consequence, consequenceOf } from '../../src/fleet/verdict/table.ts'
+import {
+  COMMANDS,
+  type Consequence,
+  consequenceOf,
+  type Command as VerdictCommand,
+} from '../../src/fleet/verdict/table.ts'
 import { jsonSchema } from '../../src/project/format.ts'
 import { formatMarkdown } from './markdown.ts'
 
@@ -23,14 +28,57 @@ const PLACES = new Map([
   ['machine', 'M'],
 ])
 
-const CONSEQUENCES: Readonly<Record<Consequence, string>> = {
-  fail: 'fails',
-  new: 'if new',
-  note: 'warns if new',
-  late: 'warns',
-  warn: 'warns',
-  none: '',
+const COMMAND_NAMES: Readonly<Record<VerdictCommand, string>> = {
+  status: '`status`',
+  deploy: '`deploy`',
+  codeOnly: '`--code-only`',
+  back: '`--back`',
+  install: '`install`',
+  turn: 'SSH check',
+  sim: '`sim`',
 }
+
+/** The first finding of each section of the page about verdicts, and its title. */
+const VERDICT_SECTIONS = new Map<string, string>([
+  ['machine-absent', 'Missing machines and nodes'],
+  ['settings-differ', 'Settings, rights and code'],
+  ['crashed', 'Crashes and problems'],
+  ['secret-unsent', 'Secrets'],
+])
+
+const VERDICTS_INTRODUCTION = `# Verdicts
+
+\`lyre status\`, \`lyre deploy\` and \`lyre install\` compare your machines with the
+[project file](project.md). Each thing that is wrong, or that could not be checked, is a *finding*.
+The *verdict* is the result: a finding either fails the command, which then exits with 1, or causes
+a warning, which does not change the exit code.
+
+## What each command checks
+
+**\`lyre status\` checks whether the site is healthy now.** It fails if a machine is missing, has
+different code or settings, or reports a [problem](codes.md), however long that has been so.
+
+**\`lyre deploy\` and \`lyre install\` check whether your change broke something.** They look at the
+machines before and after the change. A program's problem fails the command only if it is new, so a
+sensor that died yesterday does not block the deploy that handles it. A deploy can therefore succeed
+while \`lyre status\` still fails. [The verdict](project.md#the-verdict) has an example, and explains
+what a failed deploy leaves behind.
+
+Two flags make a deploy less strict. \`--code-only\` sends no settings, so different settings, rights
+and secrets only cause warnings. \`--back\` is a rollback for emergencies, so it does not wait for
+programs to recover.
+
+A command that changes machines over SSH also checks each machine before it begins the next one, so
+that a fault does not spread. The tables call this the *SSH check*.
+
+**[\`lyre sim\`](project.md#lyre-sim) checks the simulated machines of a project.** It does not count
+the crashes and losses that it injects itself.
+
+## Look up a finding
+
+The tables below show which commands a finding fails. Under *Fails if new*, a finding that existed
+before the command only causes a warning. A command that is not in a row ignores that finding.
+${NOTICE}`
 
 /** The text of each page, by its path. */
 export async function generatedPages(): Promise<Map<string, string>> {
@@ -122,36 +170,27 @@ async function flagsPage(): Promise<string> {
 function verdictsPage(): string {
   const source = readFileSync(new URL('../../src/fleet/verdict/table.ts', import.meta.url), 'utf8')
   const entries = source.matchAll(/^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}'?([a-z-]+)'?: \{/gm)
-  const rows = Array.from(entries, ([, comment = '', kind]) => [
-    comment.replaceAll(/\n +\*?/g, '').trim(),
-    ...COMMANDS.map((command) => CONSEQUENCES[consequenceOf({ kind: kind as Kind }, command)]),
-  ])
-  const heads = [
-    'Finding',
-    '`status`',
-    '`deploy`',
-    '`--code-only`',
-    '`--back`',
-    '`install`',
-    'Turn',
-    '`sim`',
-  ]
-  return `${[
-    '# Verdicts',
-    `\`lyre status\`, \`deploy\` and \`install\` compare the machines with the project file in the same way, and this table decides their [exit codes](project.md#the-verdict). ${NOTICE}`,
-    tableOf(
-      ['Cell', 'Meaning'],
-      [
-        ['fails', 'The command exits with 1.'],
-        ['warns', 'It prints the finding, which does not change its exit code.'],
-        ['if new', 'A new finding fails. One that was there before the command only warns.'],
-        ['warns if new', 'A new finding warns. One that was there before is left out.'],
-        ['(empty)', 'The finding is no part of the verdict.'],
-      ],
-    ),
-    '`--code-only` and `--back` are flags of `deploy`: the first sends no settings, and the second rolls back. When a command changes machines over ssh, it checks each one before it begins the next, and *Turn* is that check. [`lyre sim`](project.md#lyre-sim) does not count the crashes and losses that it injects itself. [The verdict](project.md#the-verdict) says what a failed deploy leaves behind.',
-    tableOf(heads, rows),
-  ].join('\n\n')}\n`
+
+  const sections: { title: string; rows: string[][] }[] = []
+  for (const [, comment = '', kind = ''] of entries) {
+    const title = VERDICT_SECTIONS.get(kind)
+    if (title !== undefined) sections.push({ title, rows: [] })
+    sections.at(-1)?.rows.push(rowOfFinding(comment, kind as Kind))
+  }
+
+  const heads = ['Finding', 'Fails', 'Fails if new', 'Warns']
+  const texts = sections.map(({ title, rows }) => `### ${title}\n\n${tableOf(heads, rows)}`)
+  return `${[VERDICTS_INTRODUCTION, ...texts].join('\n\n')}\n`
+}
+
+function rowOfFinding(comment: string, kind: Kind): string[] {
+  const namesWith = (...wanted: Consequence[]): string[] =>
+    COMMANDS.filter((command) => wanted.includes(consequenceOf({ kind }, command))).map(
+      (command) => COMMAND_NAMES[command],
+    )
+  const warnsIfNew = namesWith('note').map((name) => `${name} (if new)`)
+  const cells = [namesWith('fail'), namesWith('new'), [...namesWith('warn', 'late'), ...warnsIfNew]]
+  return [comment.replaceAll(/\n +\*?/g, '').trim(), ...cells.map((names) => names.join(', '))]
 }
 
 function codesPage(): string {

@@ -1,4 +1,7 @@
-// Exports of 'lyre/browser' and '/lyre.js': a browser tab as a peer.
+/**
+ * A browser tab as a peer. Lyre's server also offers these exports as `/lyre.js`.
+ * @module lyre/browser
+ */
 
 import { copyOptions } from '../../src/base/copy-options.ts'
 import { UsageError } from '../../src/errors.ts'

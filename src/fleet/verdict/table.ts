@@ -38,9 +38,9 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   'name-taken': { install: 'fail', turn: 'fail', patience: 'long' },
   /** The node of a program that was just installed is not found, and its source code shows why. */
   'node-hidden': { install: 'fail', turn: 'fail', patience: 'long' },
-  /** That node is not found, without a known cause. The program might start it only later. */
+  /** The node of such a program is not found, for no known reason. It might start only later. */
   'node-unseen': { install: 'late', turn: 'late', patience: 'long' },
-  /** A program of the project does not tell its status. */
+  /** A program of the project does not report its status. */
   'no-answer': {
     status: 'fail',
     deploy: 'fail',
@@ -54,7 +54,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   /** The search for nodes was incomplete. */
   incomplete: { status: 'fail', deploy: 'new', codeOnly: 'new', back: 'warn', patience: 'long' },
 
-  /** A machine has other settings than the project file. */
+  /** A machine has settings that differ from the project file. */
   'settings-differ': { status: 'fail', deploy: 'fail', codeOnly: 'warn', patience: 'short' },
   /** The settings of a machine cannot be compared. */
   'settings-unknown': { status: 'warn', deploy: 'warn', codeOnly: 'warn' },
@@ -79,7 +79,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   },
   /** The machines run different versions, whose code cannot be compared. */
   'code-unknown': { status: 'warn', deploy: 'warn', codeOnly: 'warn', install: 'warn' },
-  /** A new SD card has got other code than the other machines, which are all present. */
+  /** The code on a new SD card differs from that of the other machines, which are all present. */
   'replacement-differs': { install: 'fail', patience: 'short' },
   /** Somebody has changed the code on a machine by hand. */
   'code-edited': {
@@ -91,7 +91,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
     turn: 'fail',
     patience: 'short',
   },
-  /** An updater of 0.7 or earlier tells neither crashes nor the ids of secrets. */
+  /** An updater of 0.7 or earlier reports neither crashes nor the ids of secrets. */
   'updater-outdated': { status: 'warn', deploy: 'warn', codeOnly: 'warn' },
 
   /** A program has crashed in the active version. */
@@ -183,8 +183,8 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   /** A secret has changed on this computer, and a machine lacks the new value. */
   'secret-unsent': { status: 'warn', deploy: 'fail', codeOnly: 'warn', patience: 'short' },
   /**
-   * A machine may have another value for a secret than this computer, and you have not answered
-   * [the question](project.md#secrets) which one counts.
+   * A machine may have a different value for a secret than this computer, and you have not answered
+   * [the question](project.md#secrets) of which one counts.
    */
   'secret-unconfirmed': { status: 'warn', deploy: 'warn', install: 'warn' },
   /** The copies of a program have different values for a secret. */
