@@ -203,7 +203,7 @@ export class Driver {
   }
 
   /** Whether the hubs and seeds of the options have answered. */
-  contacts(): SyncContacts {
+  contactStatus(): SyncContacts {
     return this.#phase === 'started' ? this.#parts.discoveries.contacts() : 'pending'
   }
 
@@ -450,7 +450,7 @@ export class Driver {
         mesh?.[effect.type](effect.connection)
         break
       case 'roll':
-        mesh?.roll(effect.connection, effect.command)
+        mesh?.heartbeatCommand(effect.connection, effect.command)
         break
       case 'dial':
         this.#dial(mesh, effect)
@@ -541,11 +541,11 @@ export class Driver {
         }
         this.#drain()
       },
-      roll: (connection, command, readAt) => {
+      heartbeatCommand: (connection, command, readAt) => {
         harmony.handleHeartbeatList(connection, command, this.#since(readAt))
         this.#drain()
       },
-      heard: () => this.#arm(),
+      batchRead: () => this.#arm(),
       mailbox: (connection) => harmony.mailbox(connection),
       sessionWith: (uuid) => harmony.sessionWith(uuid),
       written: (connection) => {

@@ -61,7 +61,7 @@ const WIRE_SHARE = 16
  */
 const LARGE_SHARE = 32
 /** How many of our replies (PING-OK, ELECT and LEADER) may be queued for one peer. */
-const ANSWERS_MAX = 64
+const REPLIES_MAX = 64
 /** Approximate memory of a message without its content. */
 const MESSAGE_BYTES = 32
 
@@ -300,7 +300,7 @@ export class Mailbox {
    * (harmony.md 4.8).
    */
   get isAnswerQueueFull(): boolean {
-    return this.#queue.answerCount >= ANSWERS_MAX
+    return this.#queue.replyCount >= REPLIES_MAX
   }
 
   /** @deprecated Use `isAnswerQueueFull`. */
@@ -313,7 +313,7 @@ export class Mailbox {
    * barriers rely on (members.md 1.4).
    */
   get hasRoomForList(): boolean {
-    return this.#queue.answerCount < ANSWERS_MAX / 2
+    return this.#queue.replyCount < REPLIES_MAX / 2
   }
 
   /**

@@ -39,7 +39,7 @@ export class MessageQueue {
   /** How many of them are ZRE PINGs. */
   pingCount = 0
   /** How many of them are replies to the peer: PING-OK, ELECT, LEADER and member lists. */
-  answerCount = 0
+  replyCount = 0
   /** The bytes of their content. */
   bytes = 0
   /** The size of the largest message since the queue was last empty. */
@@ -72,7 +72,7 @@ export class MessageQueue {
     if (this.#messages === NO_MESSAGES) this.#messages = [message]
     else this.#messages.push(message)
     this.count++
-    this.answerCount += answersIn(message)
+    this.replyCount += answersIn(message)
     if (message.type === 'ping') this.pingCount++
     if (!isContent(message)) return
 
@@ -139,7 +139,7 @@ export class MessageQueue {
   keepOnlyContent(): void {
     this.#messages = this.#messages.filter((message) => message && isContent(message))
     this.count = this.contentCount
-    this.answerCount = 0
+    this.replyCount = 0
     this.pingCount = 0
     this.#compact()
   }
@@ -175,7 +175,7 @@ export class MessageQueue {
   /** Subtracts a message from the totals. */
   #release(message: QueuedMessage): void {
     this.count--
-    this.answerCount -= answersIn(message)
+    this.replyCount -= answersIn(message)
     if (message.type === 'ping') this.pingCount--
     if (!isContent(message)) return
 

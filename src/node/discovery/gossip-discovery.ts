@@ -176,7 +176,7 @@ export class GossipDiscovery implements Discovery {
       },
       {
         event: (from, event, now) => this.#handle(from, event, now),
-        closed: ({ connection }) => this.#table.handleClose(connection),
+        closed: ({ id: connection }) => this.#table.handleClose(connection),
         drained: () => false,
         settle: (now) => this.#settle(now),
       },
@@ -316,9 +316,9 @@ export class GossipDiscovery implements Discovery {
     const endpoints = this.#endpointsOf(hub)
     const addresses = this.#connections.targets
       .filter(({ endpoint }) => endpoints.includes(endpoint))
-      .map(({ endpoint, state, line: open, lastError }): HubAddressDiagnostics => {
+      .map(({ endpoint, state, connection: open, lastError }): HubAddressDiagnostics => {
         const isSelf = state !== 'connected' && lastError === OWN_HUB
-        const leases = open === undefined ? null : this.#table.leases(open.connection)
+        const leases = open === undefined ? null : this.#table.leases(open.id)
         return { endpoint, state: isSelf ? 'self' : state, leases, lastError }
       })
     const rankOf = ({ state }: HubAddressDiagnostics) => BEST_FIRST.indexOf(state)
@@ -397,7 +397,7 @@ export class GossipDiscovery implements Discovery {
   #handle(from: ServiceConnection, event: ZmtpEvent, now: number): void {
     switch (event.type) {
       case 'ready': {
-        const { target, connection, stream } = from
+        const { target, id: connection, stream } = from
         const lease = event.metadata.get(LEASE_PROPERTY.toLowerCase())
         const contact: Contact = {
           role: target === undefined ? 'client' : 'hub',
@@ -413,11 +413,11 @@ export class GossipDiscovery implements Discovery {
 
       case 'message':
         try {
-          this.#table.handleMessage(from.connection, decodeGossip(event.frames), now)
+          this.#table.handleMessage(from.id, decodeGossip(event.frames), now)
         } catch (error) {
           if (!(error instanceof WireError)) throw error
           // Only this connection ends (gossip.md 2.1).
-          this.#connections.refuse(from.connection, error)
+          this.#connections.refuse(from.id, error)
         }
         break
       default:
@@ -441,7 +441,7 @@ export class GossipDiscovery implements Discovery {
   #execute(effect: GossipEffect, now: number): void {
     switch (effect.type) {
       case 'send': {
-        const zmtp = this.#connections.line(effect.connection)?.zmtp
+        const zmtp = this.#connections.connection(effect.connection)?.zmtp
         if (zmtp?.ready) zmtp.send([encodeGossip(effect.message)])
         break
       }

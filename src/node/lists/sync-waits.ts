@@ -16,7 +16,7 @@ interface Driver {
   readonly startCount: number
   now(): number
   run(): void
-  contacts(): SyncContacts
+  contactStatus(): SyncContacts
 }
 
 /** What a wait needs of its node. */
@@ -51,7 +51,7 @@ export async function awaitSync(
   // reactions to an event.
   const timer = clock.timer(() => {
     const now = driver.now()
-    const { isFinal, isComplete, missing } = sync.step(driver.contacts(), now)
+    const { isFinal, isComplete, missing } = sync.step(driver.contactStatus(), now)
     isDue = false
     if (isFinal) result = { isComplete, missing }
     else timer.set(Math.min(endAt, now + STEP_MS))

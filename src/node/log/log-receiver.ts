@@ -108,11 +108,11 @@ export class LogReceiver {
         },
       },
       {
-        event: ({ connection, stream }, event, now) => {
+        event: ({ id: connection, stream }, event, now) => {
           const instant = { now, timeMs: host.clock.wall() }
           if (event.type === 'ready') {
             const source = decodeSource(event.metadata.get(PROPERTY))
-            const answers = this.#connections.line(connection)?.zmtp.heartbeats === true
+            const answers = this.#connections.connection(connection)?.zmtp.heartbeats === true
             const about = { source, address: stream.remoteAddress, answers }
             this.#collector.handleOpen(connection, about, instant)
             this.#drain()
@@ -122,7 +122,7 @@ export class LogReceiver {
             this.#collector.handleAnswer(connection, now)
           }
         },
-        closed: ({ connection }) => this.#collector.handleClose(connection),
+        closed: ({ id: connection }) => this.#collector.handleClose(connection),
         drained: () => false,
         settle: (now) => this.#settle(now),
       },
@@ -245,7 +245,7 @@ export class LogReceiver {
   #drain(): void {
     for (let next = this.#collector.pollEffect(); next; next = this.#collector.pollEffect()) {
       const { connection } = next
-      const zmtp = this.#connections.line(connection)?.zmtp
+      const zmtp = this.#connections.connection(connection)?.zmtp
       switch (next.type) {
         case 'subscribe':
         case 'cancel':

@@ -115,7 +115,7 @@ export class PubSocketSender {
       },
       {
         event: (line, event) => {
-          const { connection } = line
+          const { id: connection } = line
           if (event.type === 'ready') this.#publisher.handleOpen(connection)
           // Ignore subscriptions at the level `off`, when a connection stays open only to deliver
           // earlier records (log.md 5.8).
@@ -125,7 +125,7 @@ export class PubSocketSender {
           }
           if (event.type === 'cancel') this.#publisher.handleCancel(connection, event.topic)
         },
-        closed: ({ connection }) => this.#publisher.handleClose(connection),
+        closed: ({ id: connection }) => this.#publisher.handleClose(connection),
         drained: (to) => this.#write(to),
         settle: () => this.#settle(),
       },
@@ -247,10 +247,18 @@ export class PubSocketSender {
   /** The records so far, and the collectors. */
   diagnostics(): LogSenderDiagnostics {
     const { connections, records, kept, keptBytes } = this.#publisher.diagnostics()
-    const collectors = this.#connections.targets.map(({ endpoint, state, line, lastError }) => {
-      const counts = connections.find(({ connection }) => connection === line?.connection)
-      return { endpoint, state, lastError, sent: counts?.sent ?? 0, dropped: counts?.dropped ?? 0 }
-    })
+    const collectors = this.#connections.targets.map(
+      ({ endpoint, state, connection: line, lastError }) => {
+        const counts = connections.find(({ connection }) => connection === line?.id)
+        return {
+          endpoint,
+          state,
+          lastError,
+          sent: counts?.sent ?? 0,
+          dropped: counts?.dropped ?? 0,
+        }
+      },
+    )
     return { records, kept, keptBytes, collectors, counters: this.#connections.counters }
   }
 
@@ -279,7 +287,7 @@ export class PubSocketSender {
           this.#connections.drop(next.endpoint, this.#publisher.level === 0 ? LINGER_MS : 0)
           break
         case 'write': {
-          const to = this.#connections.line(next.connection)
+          const to = this.#connections.connection(next.connection)
           if (to !== undefined) this.#write(to)
           break
         }
@@ -294,7 +302,7 @@ export class PubSocketSender {
    * Writes until the stream reaches its high-water mark.
    * @returns whether more records are waiting.
    */
-  #write({ connection, zmtp, stream }: ServiceConnection): boolean {
+  #write({ id: connection, zmtp, stream }: ServiceConnection): boolean {
     for (let backlogBytes = stream.backlogBytes; backlogBytes < BACKLOG_BYTES_MAX; ) {
       while (zmtp.outputBytes < CHUNK_BYTES) {
         const record = this.#publisher.poll(connection)

@@ -64,9 +64,13 @@ export interface MeshHandlers {
    */
   activity(id: ConnectionId, now: number): void
   message(id: ConnectionId, message: ZreMessage, now: number): void
-  roll(id: ConnectionId, command: HeartbeatListRequest | HeartbeatList, now: number): void
+  heartbeatCommand(
+    id: ConnectionId,
+    command: HeartbeatListRequest | HeartbeatList,
+    now: number,
+  ): void
   /** All messages that arrived have been reported. */
-  heard(): void
+  batchRead(): void
   /** @returns the messages to write over a connection. */
   mailbox(id: ConnectionId): Mailbox | undefined
   /** @returns what a node has to prove to continue its session over a new connection. */
@@ -241,7 +245,7 @@ export class Mesh {
    * Sends an indirect-heartbeat command. It is dropped if the other side does not read, because a
    * later one replaces it.
    */
-  roll(id: ConnectionId, command: HeartbeatListRequest | HeartbeatList): void {
+  heartbeatCommand(id: ConnectionId, command: HeartbeatListRequest | HeartbeatList): void {
     const connection = this.#connections.get(id)
     if (
       connection === undefined ||
@@ -408,7 +412,7 @@ export class Mesh {
           this.#pause(connection)
         this.#read(connection, now)
         this.#account(connection, now)
-        this.#handlers.heard()
+        this.#handlers.batchRead()
       },
       drain: (connection) => {
         if (connection.live) this.#flush(connection)
@@ -592,7 +596,7 @@ export class Mesh {
     if (cost > 0) fairness.spend(connection, cost, clock.now() - batchAt)
     if (!connection.live) return
     connection.handleRead(now, this.#options.progressMs)
-    if (connection.outputBytes > 0 && !connection.isThrottled) this.#answer(connection, now)
+    if (connection.outputBytes > 0 && !connection.isThrottled) this.#sendReplies(connection, now)
     // Its next messages take time too, and the answers must not wait for them.
     if (connection.isThrottled && connection.spentMs > 0) this.#flushAll()
 
@@ -605,7 +609,7 @@ export class Mesh {
    * Writes the answers to what was read. If the peer may have exited during slow handlers, they
    * wait for a turn without new bytes, because an answer makes its kernel discard unsent data.
    */
-  #answer(connection: MeshConnection, now: number): void {
+  #sendReplies(connection: MeshConnection, now: number): void {
     if (connection.spentMs === 0 || !this.#readFairness.isUntimed(connection, now)) {
       this.#schedule(connection)
       return
@@ -638,7 +642,7 @@ export class Mesh {
   #readOn(connection: MeshConnection, now: number): void {
     this.#read(connection, now, 1)
     this.#account(connection, now)
-    this.#handlers.heard()
+    this.#handlers.batchRead()
     const isFull = connection.input !== 'reading' && connection.unreadBytes > HELD_BYTES_MAX
     if (!isFull && !connection.isThrottled && connection.live) connection.stream.resume()
   }
@@ -697,7 +701,7 @@ export class Mesh {
 
       case 'roll-call':
       case 'roll':
-        this.#handlers.roll(id, event, now)
+        this.#handlers.heartbeatCommand(id, event, now)
         break
       case 'passed':
         this.#count('frames-passed-over')

@@ -48,19 +48,19 @@ export interface ServiceConnectionOptions {
 export interface ServiceConnectionHandlers {
   /** A message or another event arrived. The owner may close the connection in response. */
   event(
-    line: ServiceConnection,
+    connection: ServiceConnection,
     event: Exclude<ZmtpEvent, { type: 'closed' | 'passed' }>,
     now: number,
   ): void
   /** A connection has ended, for any reason. No more events follow. */
-  closed(line: ServiceConnection): void
+  closed(connection: ServiceConnection): void
   /**
    * Asks the owner for more data, because the stream has room again or the connection is about to
    * close.
    * @returns whether the owner has more data than the stream can take now. If so, this is called
    *   again when there is room.
    */
-  drained(line: ServiceConnection): boolean
+  drained(connection: ServiceConnection): boolean
   /** Called after each batch of events. pollTimeout() may have changed. */
   settle(now: number): void
 }
@@ -70,20 +70,20 @@ export interface Target {
   readonly endpoint: string
   readonly state: 'waiting' | 'dialling' | 'connected'
   /** The connection to it, if there is one. */
-  readonly line: ServiceConnection | undefined
+  readonly connection: ServiceConnection | undefined
   /** Why the last connection failed or was lost. */
   readonly lastError: string | null
 }
 
 /** One connection. */
 export interface ServiceConnection {
-  readonly connection: number
+  readonly id: number
   /** Undefined for accepted connections. */
   readonly target: Target | undefined
   readonly zmtp: ZmtpConnection
   readonly stream: Stream
   /** Whether it is active: not closed, refused or lost. */
-  readonly counts: boolean
+  readonly isActive: boolean
 }
 
 const BACKOFF_MIN_MS = 100
@@ -96,7 +96,7 @@ const CLOSED_BY_US = 'closed by us'
 
 class KeptTarget implements Target {
   readonly endpoint: string
-  line: OwnConnection | undefined = undefined
+  connection: OwnConnection | undefined = undefined
   lastError: string | null = null
   dialAt = NEVER
   upAt = 0
@@ -107,8 +107,8 @@ class KeptTarget implements Target {
   }
 
   get state(): Target['state'] {
-    if (this.line === undefined) return 'waiting'
-    return this.line.zmtp.ready ? 'connected' : 'dialling'
+    if (this.connection === undefined) return 'waiting'
+    return this.connection.zmtp.ready ? 'connected' : 'dialling'
   }
 }
 
@@ -116,10 +116,10 @@ interface OwnConnection extends ServiceConnection {
   readonly target: KeptTarget | undefined
   readonly seal: Seal | undefined
   stream: Stream
-  counts: boolean
+  isActive: boolean
   isOpen: boolean
   /** Whether the handshake has completed. */
-  isProven: boolean
+  hasFinishedHandshake: boolean
   isThrottled: boolean
   /** Set after drop(): closes the connection if its data does not leave in time. */
   lingerTimer: Timer | undefined
@@ -173,8 +173,8 @@ export class ServiceConnections {
   }
 
   /** The active connection with this number. */
-  line(connection: number): ServiceConnection | undefined {
-    return this.#connections.get(connection)
+  connection(id: number): ServiceConnection | undefined {
+    return this.#connections.get(id)
   }
 
   /** Dials an endpoint now, and again whenever the connection to it is lost. */
@@ -193,80 +193,81 @@ export class ServiceConnections {
     const target = this.#targets.get(endpoint)
     if (target === undefined) return
     this.#targets.delete(endpoint)
-    const { line } = target
-    if (line === undefined) return
-    this.#leave(line, lingerMs)
-    if (!this.#leaving.has(line)) return
+    const { connection } = target
+    if (connection === undefined) return
+    this.#leave(connection, lingerMs)
+    if (!this.#leaving.has(connection)) return
     const { clock } = this.#host
-    line.lingerTimer = clock.timer(() => this.#close(line, CLOSED_BY_US))
-    line.lingerTimer.set(clock.now() + lingerMs)
+    connection.lingerTimer = clock.timer(() => this.#close(connection, CLOSED_BY_US))
+    connection.lingerTimer.set(clock.now() + lingerMs)
   }
 
   /** Takes an accepted stream. */
   accept(stream: Stream): StreamHandlers {
-    const line = this.#create(undefined)
-    const { connection } = line
+    const connection = this.#create(undefined)
+    const { id } = connection
     const { remoteAddress } = stream
     const now = this.#host.clock.now()
-    line.stream = stream
-    line.isOpen = true
+    connection.stream = stream
+    connection.isOpen = true
     if (this.#failures.isFlood(remoteAddress, now)) {
-      this.close(connection, 'handshakes-flood')
+      this.close(id, 'handshakes-flood')
     } else {
-      const evicted = this.#accepted.take(connection, remoteAddress)
+      const evicted = this.#accepted.take(id, remoteAddress)
       if (evicted !== undefined) this.close(evicted, this.#options.crowded)
     }
-    if (line.counts) this.#write(line)
+    if (connection.isActive) this.#write(connection)
     this.#handlers.settle(now)
-    return this.#handlersOf(line)
+    return this.#handlersOf(connection)
   }
 
   /** Closes a connection because of a mistake of the other side, and counts it. */
-  close(connection: number, reason: string): void {
-    const line = this.#connections.get(connection)
-    if (line === undefined) return
+  close(id: number, reason: string): void {
+    const connection = this.#connections.get(id)
+    if (connection === undefined) return
     this.#count(reason)
-    this.#close(line, reason)
+    this.#close(connection, reason)
   }
 
   /**
    * Closes a connection that the owner does not need now, and dials its endpoint again after
    * `restMs`.
    */
-  rest(connection: number, reason: string, restMs: number): void {
-    const line = this.#connections.get(connection)
-    if (line === undefined) return
-    this.#close(line, reason)
-    if (line.target !== undefined) line.target.dialAt = this.#host.clock.now() + restMs
+  rest(id: number, reason: string, restMs: number): void {
+    const connection = this.#connections.get(id)
+    if (connection === undefined) return
+    this.#close(connection, reason)
+    if (connection.target !== undefined) connection.target.dialAt = this.#host.clock.now() + restMs
   }
 
   /**
    * Closes a connection whose other side broke the protocol. ZMTP tells it the reason if possible.
    */
-  refuse(connection: number, error: WireError): void {
-    const line = this.#connections.get(connection)
-    if (line === undefined) return
+  refuse(id: number, error: WireError): void {
+    const connection = this.#connections.get(id)
+    if (connection === undefined) return
     this.#count(`refused: ${error.rule}`)
-    this.#remove(line, error.message)
-    writeOutput(line)
-    line.stream.end()
-    this.#host.clock.defer(() => line.stream.destroy())
+    this.#remove(connection, error.message)
+    writeOutput(connection)
+    connection.stream.end()
+    this.#host.clock.defer(() => connection.stream.destroy())
   }
 
   /**
    * Writes the queued data of a connection to its stream.
    * @returns how many bytes have not left.
    */
-  flush(connection: number): number {
-    const line = this.#connections.get(connection)
-    if (line === undefined) return 0
-    this.#write(line)
-    return line.stream.backlogBytes
+  flush(id: number): number {
+    const connection = this.#connections.get(id)
+    if (connection === undefined) return 0
+    this.#write(connection)
+    return connection.stream.backlogBytes
   }
 
   /** Writes the queued data of all connections. */
   flushAll(): void {
-    for (const line of this.#connections.values()) if (line.zmtp.outputBytes > 0) this.#write(line)
+    for (const connection of this.#connections.values())
+      if (connection.zmtp.outputBytes > 0) this.#write(connection)
   }
 
   /**
@@ -276,10 +277,10 @@ export class ServiceConnections {
   renew(now: number): void {
     this.#restartDeadlines(now)
     for (const target of this.#targets.values()) {
-      const { line } = target
+      const { connection } = target
       target.failureCount = 0
-      if (line?.zmtp.ready) continue
-      if (line !== undefined) this.#close(line, 'this node slept while it was dialling')
+      if (connection?.zmtp.ready) continue
+      if (connection !== undefined) this.#close(connection, 'this node slept while it was dialling')
       this.#dial(target)
     }
   }
@@ -290,10 +291,10 @@ export class ServiceConnections {
    */
   leaveOthers(addresses: readonly string[]): void {
     for (const target of this.#targets.values()) {
-      const { line } = target
-      const address = line?.stream.localAddress ?? ''
-      if (line === undefined || !isAddress(address) || addresses.includes(address)) continue
-      this.#close(line, 'this machine has lost its address')
+      const { connection } = target
+      const address = connection?.stream.localAddress ?? ''
+      if (connection === undefined || !isAddress(address) || addresses.includes(address)) continue
+      this.#close(connection, 'this machine has lost its address')
       this.#dial(target)
     }
   }
@@ -305,10 +306,10 @@ export class ServiceConnections {
   handleTimeout(now: number, dueAt: number): void {
     if (now - dueAt > LATE_MS) this.#restartDeadlines(now)
     if (now < this.#wakeAt) return
-    for (const line of [...this.#connections.values()]) {
-      if (now < line.zmtp.pollTimeout()) continue
-      line.zmtp.handleTimeout(now)
-      this.#read(line, now)
+    for (const connection of [...this.#connections.values()]) {
+      if (now < connection.zmtp.pollTimeout()) continue
+      connection.zmtp.handleTimeout(now)
+      this.#read(connection, now)
     }
     for (const target of this.#targets.values()) if (now >= target.dialAt) this.#dial(target)
     this.#wakeAt = NEVER
@@ -329,8 +330,8 @@ export class ServiceConnections {
     this.#targets.clear()
     this.#unwatch?.()
     this.#unwatch = undefined
-    for (const line of [...this.#connections.values()]) {
-      if (!this.#leaving.has(line)) this.#leave(line, lingerMs)
+    for (const connection of [...this.#connections.values()]) {
+      if (!this.#leaving.has(connection)) this.#leave(connection, lingerMs)
     }
     if (this.#streamCount === 0) return
     const { clock } = this.#host
@@ -343,34 +344,34 @@ export class ServiceConnections {
 
   /** Ends the waiting of drop() and stop(). */
   abort(): void {
-    for (const line of [...this.#leaving]) this.#close(line, CLOSED_BY_US)
+    for (const connection of [...this.#leaving]) this.#close(connection, CLOSED_BY_US)
   }
 
   #restartDeadlines(now: number): void {
     for (const { zmtp } of this.#connections.values()) zmtp.restartDeadline(now)
   }
 
-  #leave(line: OwnConnection, lingerMs: number): void {
-    if (lingerMs === 0 || !line.zmtp.ready) {
-      this.#close(line, CLOSED_BY_US)
+  #leave(connection: OwnConnection, lingerMs: number): void {
+    if (lingerMs === 0 || !connection.zmtp.ready) {
+      this.#close(connection, CLOSED_BY_US)
       return
     }
-    this.#leaving.add(line)
-    this.#finish(line)
+    this.#leaving.add(connection)
+    this.#finish(connection)
   }
 
   /** Ends the stream after the last data of the owner. */
-  #finish(line: OwnConnection): void {
-    if (this.#handlers.drained(line) || !line.counts) return
-    this.#remove(line, CLOSED_BY_US)
-    line.stream.end()
+  #finish(connection: OwnConnection): void {
+    if (this.#handlers.drained(connection) || !connection.isActive) return
+    this.#remove(connection, CLOSED_BY_US)
+    connection.stream.end()
   }
 
   #dial(target: KeptTarget): void {
     target.dialAt = NEVER
-    const line = this.#create(target)
-    target.line = line
-    line.stream = this.#options.connect(target.endpoint, this.#handlersOf(line))
+    const connection = this.#create(target)
+    target.connection = connection
+    connection.stream = this.#options.connect(target.endpoint, this.#handlersOf(connection))
   }
 
   /** Creates a connection without a stream. The caller must set `stream` before anything else. */
@@ -381,123 +382,130 @@ export class ServiceConnections {
       target === undefined ? membership.accept(inner) : membership.dial(inner, target.endpoint)
     const options = { socketType, mechanism, limits }
     const zmtp = new ZmtpConnection(options, this.#host.clock.now())
-    const connection = ++this.#connectionCount
+    const id = ++this.#connectionCount
     const stream = undefined as unknown as Stream
-    const state = { counts: true, isOpen: false, isProven: false, isThrottled: false }
-    const parts = { connection, target, zmtp, seal: mechanism.seal, stream }
-    const line: OwnConnection = { ...parts, ...state, lingerTimer: undefined }
+    const state = { isActive: true, isOpen: false, hasFinishedHandshake: false, isThrottled: false }
+    const parts = { id, target, zmtp, seal: mechanism.seal, stream }
+    const connection: OwnConnection = { ...parts, ...state, lingerTimer: undefined }
     this.#unwatch ??= membership.gate?.watch(() => this.#closeLapsed())
-    this.#connections.set(connection, line)
+    this.#connections.set(id, connection)
     this.#wakeBy(zmtp.pollTimeout())
     this.#streamCount++
-    return line
+    return connection
   }
 
   #closeLapsed(): void {
     const lapsed = [...this.#connections.values()].filter(({ seal }) => seal?.hasLapsed)
-    for (const { connection } of lapsed) this.close(connection, 'its device is refused')
+    for (const { id } of lapsed) this.close(id, 'its device is refused')
     if (lapsed.length > 0) this.#handlers.settle(this.#host.clock.now())
   }
 
-  #handlersOf(line: OwnConnection): StreamHandlers {
+  #handlersOf(connection: OwnConnection): StreamHandlers {
     const { clock } = this.#host
     return {
       open: () => {
-        line.isOpen = true
-        if (line.counts) this.#write(line)
+        connection.isOpen = true
+        if (connection.isActive) this.#write(connection)
       },
       receive: (bytes) => {
-        if (!line.counts) return
+        if (!connection.isActive) return
 
         const now = clock.now()
-        line.zmtp.handleBytes(bytes, now)
-        if (!line.isThrottled) this.#read(line, now)
+        connection.zmtp.handleBytes(bytes, now)
+        if (!connection.isThrottled) this.#read(connection, now)
         this.#handlers.settle(now)
       },
       drain: () => {
-        line.zmtp.drained()
-        if (!line.counts) return
-        if (this.#leaving.has(line)) this.#finish(line)
-        else this.#handlers.drained(line)
+        connection.zmtp.drained()
+        if (!connection.isActive) return
+        if (this.#leaving.has(connection)) this.#finish(connection)
+        else this.#handlers.drained(connection)
         this.#handlers.settle(clock.now())
       },
       close: (reason) => {
-        line.lingerTimer?.set(NEVER)
-        this.#leaving.delete(line)
+        connection.lingerTimer?.set(NEVER)
+        this.#leaving.delete(connection)
         if (--this.#streamCount === 0) this.#allClosed?.()
 
-        if (!line.counts) return
-        this.#remove(line, line.zmtp.ready ? reason : `${reason} before the handshake was done`)
+        if (!connection.isActive) return
+        this.#remove(
+          connection,
+          connection.zmtp.ready ? reason : `${reason} before the handshake was done`,
+        )
         this.#handlers.settle(clock.now())
       },
     }
   }
 
-  #read(line: OwnConnection, now: number): void {
-    for (let count = 0; line.counts; count++) {
+  #read(connection: OwnConnection, now: number): void {
+    for (let count = 0; connection.isActive; count++) {
       if (count === MESSAGES_AT_ONCE) {
-        this.#rest(line)
+        this.#rest(connection)
         return
       }
-      const event = line.zmtp.pollEvent(now)
+      const event = connection.zmtp.pollEvent(now)
       if (event === undefined) break
-      if (event.type === 'closed') this.refuse(line.connection, event.error)
+      if (event.type === 'closed') this.refuse(connection.id, event.error)
       else if (event.type !== 'passed') {
         if (event.type === 'ready') {
-          line.isProven = true
-          if (line.target !== undefined) line.target.upAt = now
+          connection.hasFinishedHandshake = true
+          if (connection.target !== undefined) connection.target.upAt = now
         }
-        this.#handlers.event(line, event, now)
+        this.#handlers.event(connection, event, now)
       }
     }
-    if (!line.counts) return
-    this.#wakeBy(line.zmtp.pollTimeout())
-    this.#write(line)
+    if (!connection.isActive) return
+    this.#wakeBy(connection.zmtp.pollTimeout())
+    this.#write(connection)
   }
 
   /** Pauses a connection until others have had their turn. */
-  #rest(line: OwnConnection): void {
-    line.isThrottled = true
-    line.stream.pause()
-    this.#write(line)
+  #rest(connection: OwnConnection): void {
+    connection.isThrottled = true
+    connection.stream.pause()
+    this.#write(connection)
     this.#host.clock.defer(() => {
-      line.isThrottled = false
-      if (!line.counts) return
-      line.stream.resume()
+      connection.isThrottled = false
+      if (!connection.isActive) return
+      connection.stream.resume()
       const now = this.#host.clock.now()
-      this.#read(line, now)
+      this.#read(connection, now)
       this.#handlers.settle(now)
     })
   }
 
-  #write(line: OwnConnection): void {
-    if (!line.isOpen) return
-    writeOutput(line)
-    if (line.stream.backlogBytes <= (this.#options.backlogBytesMax ?? NEVER)) return
+  #write(connection: OwnConnection): void {
+    if (!connection.isOpen) return
+    writeOutput(connection)
+    if (connection.stream.backlogBytes <= (this.#options.backlogBytesMax ?? NEVER)) return
     this.#count('it does not read')
-    this.#close(line, 'it does not read what we send')
+    this.#close(connection, 'it does not read what we send')
   }
 
-  #close(line: OwnConnection, reason: string): void {
-    if (line.counts) this.#remove(line, reason)
-    line.stream.destroy()
+  #close(connection: OwnConnection, reason: string): void {
+    if (connection.isActive) this.#remove(connection, reason)
+    connection.stream.destroy()
   }
 
-  #remove(line: OwnConnection, reason: string): void {
-    const { connection, target } = line
-    line.counts = false
-    this.#connections.delete(connection)
-    this.#accepted.free(connection)
-    if (target === undefined && !line.isProven && this.#options.membership.isSealed) {
-      this.#failures.add(line.stream.remoteAddress, this.#host.clock.now())
+  #remove(connection: OwnConnection, reason: string): void {
+    const { id, target } = connection
+    connection.isActive = false
+    this.#connections.delete(id)
+    this.#accepted.free(id)
+    if (
+      target === undefined &&
+      !connection.hasFinishedHandshake &&
+      this.#options.membership.isSealed
+    ) {
+      this.#failures.add(connection.stream.remoteAddress, this.#host.clock.now())
     }
-    this.#handlers.closed(line)
+    this.#handlers.closed(connection)
     if (target === undefined) return
-    target.line = undefined
+    target.connection = undefined
     target.lastError = reason
     if (this.#targets.get(target.endpoint) !== target) return
     const now = this.#host.clock.now()
-    if (line.zmtp.ready && now - target.upAt >= STABLE_MS) target.failureCount = 0
+    if (connection.zmtp.ready && now - target.upAt >= STABLE_MS) target.failureCount = 0
     // Add jitter, because many nodes lose the same endpoint at once.
     const share = 0.5 + (this.#host.random(1)[0] ?? 0) / 0x1ff
     const waitMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** target.failureCount++)

@@ -85,7 +85,7 @@ class Tested {
           this.told.push(`${connection} ${message.type} ${message.sequence}`)
           this.act(connection, message)
         },
-        heard: () => {
+        batchRead: () => {
           this.heardCount++
         },
         mailbox: (connection) => this.mailboxes.get(connection),

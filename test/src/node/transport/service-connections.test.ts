@@ -45,17 +45,17 @@ class Owner {
           host.streams.connect({ address: '127.0.0.1', port: PORT }, handlers),
       },
       {
-        event: ({ connection }, { type }) => {
+        event: ({ id: connection }, { type }) => {
           if (type === 'message') this.told.push(`${connection} ${type}`)
         },
-        closed: ({ connection }) => this.told.push(`${connection} closed`),
+        closed: ({ id: connection }) => this.told.push(`${connection} closed`),
         drained: (line) => this.#say(line),
         settle: () => void this.lines.pollTimeout(),
       },
     )
   }
 
-  #say({ connection, zmtp, stream }: ServiceConnection): boolean {
+  #say({ id: connection, zmtp, stream }: ServiceConnection): boolean {
     while (this.left > 0) {
       if (stream.backlogBytes > 0) return true
       this.left--
