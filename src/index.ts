@@ -197,7 +197,11 @@ export {
   type MetricSample,
   type Metrics,
 } from './node/status/metrics.ts'
-export { type PeerStatus, StatusWatch, type StatusWatchEvents } from './node/status/status-watches.ts'
+export {
+  type PeerStatus,
+  StatusWatch,
+  type StatusWatchEvents,
+} from './node/status/status-watches.ts'
 export type {
   WireConfirmation,
   WireEvent,

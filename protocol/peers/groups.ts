@@ -14,7 +14,10 @@ export interface GroupLimits {
   readonly peerGroupsTotalMax: number
 }
 
-/** The result of a peer's JOIN. For the groups of a HELLO, refusalOf() has the same limit. */
+/**
+ * The result of a peer's JOIN. `too-many`: it is in `peerGroupsMax` groups already. refusalOf() of
+ * pending-connections.ts applies the same limit to the groups of a HELLO.
+ */
 export type JoinOutcome = 'joined' | 'known' | 'too-many'
 
 /** The groups of this node and of its peers. */

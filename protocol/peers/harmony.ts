@@ -362,8 +362,8 @@ export class Harmony {
   }
 
   /**
-   * A request for our heartbeat list (the list of nodes that we recently heard) arrived over a
-   * connection, or the heartbeat list of a peer.
+   * A peer has asked for our heartbeat list, or has sent its own. Such a list names the nodes that
+   * its sender has heard recently. On the wire, these commands are ROLLCALL and ROLL.
    */
   handleHeartbeatList(
     connection: ConnectionId,
@@ -418,7 +418,8 @@ export class Harmony {
     const peer = state.connections.peerAt(connection)
     if (peer === undefined || state.endpoint === undefined) return
     if (connection !== peer.outboundId) return
-    // A waiting shout needs an answer, also if a new connection has confirmed all the rest.
+    // A held `keep-latest` shout is sent when the peer next answers a PING. So one is needed even
+    // if a resumed connection has already confirmed all that was written.
     if (!peer.mailbox.settled || peer.mailbox.latest?.count)
       state.confirmations.add(peer, state.now)
   }
@@ -745,7 +746,11 @@ export class Harmony {
     return clock.toCaller(nextAt)
   }
 
-  /** A loop then follows the fastest member of a group with `keep-latest` (links.md 6.5). */
+  /**
+   * Whether a shout is already held for every member of a `keep-latest` group. Only then is the
+   * group congested, so a program that sends in a loop runs at the pace of the fastest member
+   * (links.md 6.5).
+   */
   #waitsForAllMembers(group: string): boolean {
     for (const { mailbox } of this.#members(group)) if (!mailbox.latest?.has(group)) return false
     return this.peerCount(group) > 0

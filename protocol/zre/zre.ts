@@ -102,8 +102,8 @@ const NO_CONTENT: Frames = []
  */
 export const NO_HEADERS: Headers = Object.freeze(Object.create(null))
 /**
- * Shared by all messages, so that a small message allocates nothing else. The annotations keep the
- * writers out of the bundles of pages.
+ * Shared by all messages, so that a small message allocates nothing else. The PURE annotations let
+ * a bundler leave these writers out of browser bundles that do not use them.
  */
 const writer = /* @__PURE__ */ new Writer()
 /** The header of a WHISPER, in which only the sequence changes. Most messages are whispers. */
@@ -117,7 +117,10 @@ const VALUE_LIMIT = { bytesMax: HEADER_VALUE_BYTES_MAX, rule: 'zre.md 2.6' }
  */
 export const SEQUENCE_PROPERTY = 'X-ZRE-Sequence'
 
-/** The identity of a mailbox, and in Lyre also of an inbox: byte 1, then the uuid (zre.md 2.1). */
+/**
+ * The ZMTP identity that the dialling side (DEALER) sends: the byte 1, and then the uuid. Lyre also
+ * sends it as the accepting side (ROUTER) (zre.md 2.1).
+ */
 export function encodeIdentity(uuid: Uuid): Uint8Array {
   return new Writer().u8(1).bytes(uuidToBytes(uuid)).finish()
 }
@@ -294,7 +297,9 @@ function decodeFields(
       return { type: 'elect', sequence, group: reader.text1(), challenger: reader.text1() }
     case IDS.leader:
       return { type: 'leader', sequence, group: reader.text1(), leader: reader.text1() }
-    case IDS.whisper: // It has surplus bytes; valid ones were read before.
+    case IDS.whisper:
+      // A valid WHISPER was decoded earlier. This one has surplus bytes in its header, so the
+      // caller rejects it.
       return { type: 'whisper', sequence, content: NO_CONTENT }
     case IDS.ping:
       return { type: 'ping', sequence }

@@ -1,7 +1,7 @@
 // Runs a node. Harmony decides, and the driver carries that out: it dials and writes through the
 // mesh, emits events to the application, and calls the parts beside the path of messages, such as
-// discovery and the log (parts/node-parts.ts). There is no promise between the bytes of a message
-// and its event.
+// discovery and the log (parts/node-parts.ts). A received message is decoded and emitted
+// synchronously, without any `await` in between.
 
 import { NEVER } from '../../protocol/base/time.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
@@ -99,7 +99,10 @@ export class Driver {
   readonly #jobs = new SerialQueue()
   /** How many calls of stop() wait in `#jobs`. */
   #stopCount = 0
-  /** Set while the node looks for its first interface. */
+  /**
+   * The wait inside start() that stop() can cancel: the delivery of the previous run's log, or the
+   * search for an interface.
+   */
   #opening: Pick<AddressWatcher, 'abandon'> | undefined
   #isDraining = false
   /**
@@ -341,8 +344,9 @@ export class Driver {
   }
 
   /**
-   * The last run has ended before collectors got its records, and this one may end as early, so
-   * they go first. stop(), or the signal of start(), cancels that.
+   * The previous run ended before its log records had reached a collector. This delivers them
+   * before the start, because this run may end just as quickly. stop(), or the signal of start(),
+   * cancels the delivery.
    */
   async #deliverEarlierLog({ signal }: StartCall): Promise<void> {
     const delivery = new AbortController()
@@ -449,6 +453,7 @@ export class Driver {
       case 'share':
         mesh?.[effect.type](effect.connection)
         break
+      // A heartbeat list, or a request for one.
       case 'roll':
         mesh?.heartbeatCommand(effect.connection, effect.command)
         break
@@ -523,6 +528,7 @@ export class Driver {
 
   #createMeshHandlers(): MeshHandlers {
     const { harmony } = this.#node
+    // Reports each message to a capture or to the option `wire`, if there is one.
     const { wire } = this.#parts
     return {
       changed: (connection, change) => {

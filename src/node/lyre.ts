@@ -268,8 +268,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * keeps the process alive. You can start it again; it is then in the same groups. Its siblings
    * stop with it. It also ends a start() that waits for an interface.
    * @param options `lingerMs`: how long to wait for peers that read slowly, for running calls and
-   *   for the hooks of beforeStop(), in milliseconds. Default: 1,000, after up to 30,000 for a
-   *   running handler of a feed. An aborted `signal` ends this wait at once.
+   *   for the hooks of beforeStop(), in milliseconds. Default: 1,000. If you pass no `lingerMs`
+   *   and the handler of a feed is running, stop() first waits up to 30 seconds for that. An
+   *   aborted `signal` ends all waiting at once.
    * @throws UsageError if an option is wrong. The node then runs on.
    */
   async stop(
@@ -685,6 +686,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const name = checkType('name', options.name, 'string')
     if (group !== undefined) checkGroup(group)
 
+    // With `once`, only the first call for a group waits until discovery has had its full time.
     const synced = await this.#node
       .openLists()
       .sync({ group: group ?? '', name, listens: 'once', signal, timeoutMs })
@@ -705,9 +707,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Whether a long queue waits for `peer`, for a peer in `group`, or for any peer. If so, await
    * drained() before you send more. The queue to a Lyre peer is long from about 500 ms. Any queue
    * is long from a quarter of `limits.queueBytesMax` (at most 1 MiB) or of
-   * `limits.queueMessagesMax` (at most 4,096 messages). The messages of libraries do not make this
-   * true for a program that has little of its own on the way. The call is cheap enough to make
-   * after each message.
+   * `limits.queueMessagesMax` (at most 4,096 messages). If a queue is long only because of files,
+   * feeds or other libraries, and few of your own messages are in flight, this returns false. The
+   * call is cheap enough to make after each message.
    * @param options `everyMember`: also count the peers that do not answer. By default, one dead
    *   machine does not hold up the others, so its queue can overflow.
    * @throws UsageError if `peer` is a name that no peer or several have.
@@ -756,8 +758,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * All events from now on: `for await (const event of lyre.events({ signal }))`. The loop ends
    * after `stop`, or when the signal is aborted. If the loop reads too slowly, it misses events and
-   * gets an `overrun` with their number, and the node warns once. Live values are among the events
-   * once the node takes part: call values() before.
+   * gets an `overrun` with their number, and the node warns once. `value` events appear only once
+   * the node exchanges values with its peers, so call values() first if you want them.
    */
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},

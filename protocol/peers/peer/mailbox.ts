@@ -1,6 +1,7 @@
 // The way out to one peer, which outlives its connections. A message goes straight to the
 // connection if that has room, and otherwise waits in the queue (message-queue.ts). It gets its
-// sequence when it leaves (written-messages.ts). Each message of the application is counted exactly
+// sequence when it leaves (written-messages.ts). The messages of the "application", also called
+// content, are the whispers and shouts of the program and of its libraries. Each is counted exactly
 // once: as waiting, unconfirmed, confirmed, lost or dropped.
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
@@ -22,7 +23,7 @@ export interface Wire {
   readonly outputBytes: number
   /** Encodes a message with this sequence. */
   send(command: ZreCommand, sequence: number): void
-  /** Encodes a ZMTP PING behind the last message. */
+  /** Encodes a ZMTP PING after the last message. */
   measure?(): void
 }
 
@@ -182,7 +183,7 @@ export class Mailbox {
       this.#trackedSends.contents = written.contentCount + queue.contentCount + 1
     }
 
-    // Only application messages have `bytes` above 0, so most skip the check of their content.
+    // Only messages of the application have bytes, so isContent() is needed only for empty ones.
     const isCounted = message.bytes > 0 || isContent(message)
     if (isCounted) this.#hasContentSincePing = true
 
@@ -263,7 +264,8 @@ export class Mailbox {
   }
 
   /**
-   * How many waiting messages came from the application itself. Channels repair their own losses.
+   * How many waiting messages the program has sent with whisper() or shout(). Those of channels do
+   * not count, because channels recover from losses themselves.
    */
   get plainCount(): number {
     return this.#queue.plainCount
@@ -296,8 +298,8 @@ export class Mailbox {
   }
 
   /**
-   * Whether the limit for queued answers is reached, because the peer does not read them
-   * (harmony.md 4.8).
+   * Whether the most replies of ours, such as PING-OK, are queued, because the peer does not read
+   * them (harmony.md 4.8).
    */
   get isAnswerQueueFull(): boolean {
     return this.#queue.replyCount >= REPLIES_MAX
@@ -309,15 +311,16 @@ export class Mailbox {
   }
 
   /**
-   * Whether a member list can be queued. Half of the capacity is reserved for PING-OK, which
-   * barriers rely on (members.md 1.4).
+   * Whether a member list can be queued. Such lists may use only half of the room for replies. The
+   * rest is for PING-OK, which a peer waits for in synced() (members.md 1.4).
    */
   get hasRoomForList(): boolean {
     return this.#queue.replyCount < REPLIES_MAX / 2
   }
 
   /**
-   * Lets a shout wait beside the queue. No other shout of its group may wait there.
+   * Holds a `keep-latest` shout outside the queue, where a newer one can replace it. The caller
+   * first drops any shout that is held for this group.
    * @internal
    */
   keepLatest(group: string, message: QueuedMessage): void {
@@ -400,7 +403,8 @@ export class Mailbox {
   // PINGs.
 
   /**
-   * Queues a PING behind all content, unless one is there already.
+   * Queues a ZRE PING after all messages of the application, unless one is there already. Its
+   * answer confirms them.
    * @returns whether the caller has to start a write.
    */
   queueConfirmingPing(): boolean {
@@ -432,7 +436,7 @@ export class Mailbox {
   }
 
   /**
-   * Whether the oldest unanswered ZRE PING is still behind a position.
+   * Whether the oldest unanswered ZRE PING comes after this position in the stream.
    * @internal
    */
   isPingBehind(mark: Mark): boolean {
@@ -445,14 +449,15 @@ export class Mailbox {
     return this.#written.pingCount + this.#queue.pingCount
   }
 
-  /** How many ZRE PINGs of this epoch were answered. */
+  /** How many of our ZRE PINGs the peer has answered in this epoch. */
   get answerCount(): number {
     return this.#written.answerCount
   }
 
   /**
-   * Whether a PING has to go between this message and the next (links.md 1.3). A short burst gets
-   * none, because an answer that arrives after the process has ended destroys the rest.
+   * Whether to insert a PING after this message (links.md 1.3). A short burst gets none, because
+   * the program may exit right after sending it. If the PONG then reaches the closed socket, our
+   * kernel resets the connection and discards the data that it has not sent yet.
    * @internal
    */
   get isPingDue(): boolean {
@@ -529,16 +534,18 @@ export class Mailbox {
   }
 
   /**
-   * The peer has answered the message that ends here.
+   * The peer has replied to the message that ends here, for example to a call.
    * @internal
    */
   handleRead(position: QueuePosition): void {
-    // A position is too far if messages before it were dropped since.
+    // The position was noted when the message was queued. If earlier messages were dropped from the
+    // queue after that, it can lie beyond all that was written, and then it proves nothing.
     if (position.contents <= this.#written.contentCount) this.#trackedSends.handleAnswer(position)
   }
 
   /**
-   * The bytes behind the last answered message. Infinity if a confirmation says more.
+   * How many bytes were written after the last message that the peer has replied to. Infinity if it
+   * has confirmed later messages since, so that the reply is of no use any more.
    * @internal
    */
   get unreadBytes(): number {

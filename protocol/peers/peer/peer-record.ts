@@ -157,7 +157,7 @@ export class PeerRecord {
   headers: Headers = NO_HEADERS
   /** Its own count of its joins and leaves, modulo 256. */
   status = 0
-  /** The sequence of its last message. */
+  /** The sequence of the last message that it has sent. The name is that of C Zyre. */
   wantSequence = 0
   /** Undefined while the peer is in no group, which saves memory in a large mesh. */
   #groups: Set<string> | undefined = undefined
@@ -323,7 +323,7 @@ export class PeerRecord {
     this.resumption.reset()
   }
 
-  // Stores the data of the peer's HELLO.
+  // What the peer says about itself.
 
   handleHello({ name, headers, groups, status }: Hello): void {
     this.hasEverSentHello = true

@@ -47,7 +47,7 @@ import { isLate, reconnectSilent } from './quiet-peer-pings.ts'
 
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
 
-/** How long a peer whose HELLO arrived waits for our dial. */
+/** The longest delay before we dial back a peer whose HELLO has arrived. */
 const HELLO_WAIT_MS = 100
 /**
  * Multiplies HELLO_WAIT_MS if both nodes dialled at once and the peer will probably redial first.
@@ -78,7 +78,8 @@ export function handleReached(
   const isContinued =
     kept !== undefined && session?.continues && canHaveRead(peer.mailbox, session.read)
   if (peer.present && kept !== undefined && !isContinued) {
-    // Another node may be pretending to be this peer.
+    // The peer has entered, but the node that answers at its endpoint cannot resume the session. It
+    // may be an impostor, so it gets none of the messages.
     leaveEndpoint(state, peer, { reason: 'it does not know this contact', isForgotten: true })
     return
   }
@@ -102,8 +103,9 @@ export function handleReached(
 
   state.count('continued')
   state.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
-  // A peer that has not entered may refuse each such connection, because it still has our previous
-  // session.
+  // Reset the pause between dials only if the peer has entered and its session does not keep
+  // stalling. Any other peer may still hold our previous session and refuse each attempt, and we
+  // would dial it in a tight loop.
   if (peer.present && !state.stalledSessions.repeats(peer)) peer.backoff.handleResumed()
   state.change(peer, 'send-hello')
   write(state, peer)
@@ -140,7 +142,8 @@ export function handleInbound(state: PeerMachineState, connection: ConnectionId,
     handleContinued(state, peer, connection, { ...session, address })
     return
   }
-  // Our handshake has reported messages of a session that has ended since.
+  // In the handshake we told the peer how many of its messages we had received (`told`). That
+  // session has ended since, so the peer would resume from a count that is no longer valid.
   if (session !== undefined && session.told > 0) {
     state.connections.close(connection, 'its contact has just ended')
     return
@@ -459,8 +462,8 @@ function seedOf(
   const { port } = parseEndpoint(endpoint) as { readonly port: number }
   for (const host of [address, '127.0.0.1', '::1']) {
     const owner = state.connections.ownerOf(formatEndpoint(host, port))
-    // A connected seed did not identify itself in its handshake, so it cannot have proved a device
-    // uuid.
+    // A node with a device uuid identifies itself in its handshake. A seed that is connected and
+    // still unidentified has not done so, and cannot be the sender of this HELLO.
     if (owner?.isUp && isDeviceUuid(uuid)) continue
     if (owner?.isSeed && leadsTo(state, address, owner)) return owner
   }

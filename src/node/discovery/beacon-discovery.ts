@@ -32,13 +32,15 @@ export interface BeaconHandlers {
   alive(uuid: Uuid, endpoint: string): void
   /** A node announced that it leaves. */
   goodbye(uuid: Uuid): void
-  /** heardAddresses() has a new address. */
+  /** A beacon has arrived on an interface that the node does not use: see heardAddresses(). */
   heardElsewhere?(): void
   /** A neighbour cannot talk with this node because of the network key. */
   outsider?(kind: OutsiderKind, address: string): void
-  /** A beacon from this address is part of a scan. */
+  /** The node at this address scans the subnet: it sends its beacon to each address in turn. */
   scanned?(address: string): void
-  /** Whether a node is connected. One that cannot be dialled gets a reply to its beacon. */
+  /**
+   * Whether a node is connected. If it is not, we reply to its beacon (see #replyIfUnconnected()).
+   */
   readonly reachability?: Harmony['reachability']
   /** Asks the node to reset its timer, because pollTimeout() may have moved earlier. */
   rearmTimer?(): void
@@ -80,11 +82,13 @@ export class BeaconDiscovery implements Discovery {
    */
   async start({ inboxAddresses, unused = [] }: NodeAddresses): Promise<void> {
     const isFirst = !this.#sockets.isRunning
+    // A `quiet` address has an inbox, but another address of its interface sends the beacons.
     const announced = inboxAddresses.filter(({ chosen }) => chosen.quiet === undefined)
     this.#sockets.setInboxAddresses(announced)
     this.#machine.setChosen(announced.map(({ chosen }) => chosen))
 
     await this.overhear(unused)
+    // If our own beacons no longer come back to us, the sockets may be dead.
     if (this.#sockets.missesEchoes) await this.#sockets.reopen()
     else await this.#sockets.openSenders()
     if (isFirst) this.#sockets.checkOpen()
@@ -159,6 +163,7 @@ export class BeaconDiscovery implements Discovery {
       case 'own':
         this.#sockets.handleEcho(from.address)
         break
+      // The beacon of an unencrypted node in our sealed network.
       case 'open':
         this.#handlers.outsider?.('open', from.address)
         break
@@ -170,7 +175,10 @@ export class BeaconDiscovery implements Discovery {
     }
   }
 
-  /** A node behind a firewall may receive nothing except replies to its own beacons. */
+  /**
+   * A firewall may keep our broadcasts from a node, and still let replies to its own datagrams
+   * through. So a node that is not connected gets our beacon as a direct reply, and can dial us.
+   */
   #replyIfUnconnected(uuid: Uuid, { address, port }: Address, now: number): void {
     if (this.#handlers.reachability?.(uuid) === 'connected') return
     if (this.#machine.handleUnconnected({ uuid, address, port }, now)) this.#handlers.rearmTimer?.()
@@ -215,6 +223,7 @@ export class BeaconDiscovery implements Discovery {
 
   // Queries.
 
+  /** Whether a socket is missing on one of the interfaces, or has stopped receiving. */
   get isPartial(): boolean {
     return this.#sockets.isPartial
   }

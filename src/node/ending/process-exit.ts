@@ -1,5 +1,5 @@
-// Ends a node whose process exits without stop(). Nothing can wait then, so the node hands the
-// operating system what it takes at once, and names the rest in one warning.
+// Ends a node whose process exits without stop(). Nothing can wait then, so the node writes as much
+// as the operating system accepts immediately, and lists the rest in one warning.
 // Spec: harmony.md 6.9.
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'

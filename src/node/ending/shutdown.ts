@@ -68,7 +68,9 @@ export class Shutdown {
     this.#participants = new Set(parts)
   }
 
-  /** The running or next stop follows a signal. */
+  /**
+   * Records that a signal of the operating system, such as SIGINT, causes this or the next stop.
+   */
   noteSignal(): void {
     this.unsentWarning.isSignalled = true
   }
@@ -132,7 +134,10 @@ export class Shutdown {
 
   // The steps.
 
-  /** After a timeout, the library that runs a handler reports that it has to cut it off. */
+  /**
+   * Waits for the handlers that were running when stop() was called. A timeout gives no warning
+   * here, because the library that runs the handler reports it.
+   */
   async #letHandlersFinish(
     { ended, timeoutMs }: RunningHandlers,
     deadlines: StopDeadlines,
@@ -144,7 +149,7 @@ export class Shutdown {
 
   /**
    * A step that has to wait may use up all the time for sending. So peers that are not Lyre nodes
-   * are asked now, and have answered when #letForeignPeersRead() needs it.
+   * get their confirming PING now, and can answer it before #letForeignPeersRead() runs.
    * @param step undefined if it has nothing to wait for.
    */
   #askForeignPeersDuring(step: Promise<unknown> | undefined): Promise<unknown> | undefined {

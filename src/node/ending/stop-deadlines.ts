@@ -41,8 +41,8 @@ const LOG_MS_MAX = 5_000
 const CLOSING_MS_MAX = 1_000
 
 /**
- * How long a stop waits for running handlers. A program that names a `lingerMs` expects the whole
- * stop to fit into it, so handlers get what exceeds the default.
+ * How long a stop waits for running handlers. If the program names a `lingerMs`, the whole stop has
+ * to fit into it. So LINGER_MS is kept for the other steps, and handlers get the rest.
  * @param lingerMs undefined if the program gave none.
  */
 export function handlersTimeoutMs(lingerMs: number | undefined): number {
@@ -63,7 +63,10 @@ export class StopDeadlines {
     this.#beganAt = now()
   }
 
-  /** However long the stop has waited for handlers, its other steps get the default time. */
+  /**
+   * After the wait for handlers, the other steps get what is left of `lingerMs`, but at least
+   * LINGER_MS.
+   */
   restartAfterHandlers(): void {
     this.#lingerMs = Math.max(LINGER_MS, this.#leftMs())
     this.#beganAt = this.#now()

@@ -22,9 +22,10 @@ interface SendingNode {
 }
 
 /**
- * The peer machine reports only the last tracked send to each peer. If that is a live value, whose
- * loss a signal excuses, it would hide a lost message before it. So this class always asks twice:
- * once for all tracked sends, and once without live values.
+ * The peer machine reports only the last tracked send to each peer. That may be a value without
+ * `keepMs`, whose loss gets no warning if a signal such as SIGINT has ended the process. An earlier
+ * lost message would then go unreported. So this class always asks twice: with such values, and
+ * without them.
  */
 export class UnconfirmedSends implements StopParticipant {
   readonly #node: SendingNode

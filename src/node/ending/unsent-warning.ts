@@ -17,7 +17,9 @@ export interface ExitReport {
 }
 
 export class UnsentWarning {
-  /** Whether a signal has asked for the end of this run. */
+  /**
+   * Whether a signal of the operating system, such as SIGINT, has asked for the end of this run.
+   */
   isSignalled = false
   readonly #usageWarnings: UsageWarnings
 
@@ -41,7 +43,9 @@ export class UnsentWarning {
       this.#usageWarnings.warn(warning.code, warning.advice, warning.site)
     }
 
-    // A library cannot tell whether the program or a command has called it, but its stack can.
+    // Warn only about work that the user's program has started, and not one of Lyre's own commands
+    // such as `lyre call`. If a library does not know which it was, look for user code in the stack
+    // of the call.
     const losses = lossesOf(unsent, isSignalled).filter(
       ({ isOfProgram, site }) => isOfProgram ?? userPlaceOf(site.stack),
     )
@@ -51,7 +55,10 @@ export class UnsentWarning {
   }
 }
 
-/** After a signal, work that ends with its node anyway is no loss. */
+/**
+ * After SIGINT or a similar signal, work that would end with its node anyway, such as a value
+ * without `keepMs`, does not count as lost.
+ */
 function lossesOf(unsent: readonly Unsent[], isSignalled: boolean): Unsent[] {
   return unsent.filter(({ endsWithNode }) => !(isSignalled && endsWithNode))
 }

@@ -61,7 +61,10 @@ export interface Exit {
   readonly unsent: Unsent[]
   /** Takes the warnings that a stop would have given. */
   readonly usageWarnings: EndWarning[]
-  /** Takes the peers that may not have started a call of this node yet. */
+  /**
+   * Takes the peers that may not have started a call of this node yet. They get no GOODBYE at once,
+   * because that would cancel the call.
+   */
   readonly callees: Set<Uuid>
   /** Writes all that is queued for peers. */
   write(): void

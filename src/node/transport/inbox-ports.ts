@@ -19,8 +19,7 @@ export class InboxPorts {
   /**
    * Opens an inbox at the port that it had at this address before, or at the node's first port, or
    * else at a free port.
-   * @throws the error of `open`: at once, unless it means that the port is taken; else after the
-   *   last port.
+   * @throws the error of `open`. If it means that the port is taken, the next port is tried first.
    */
   async listen<Server extends { readonly port: number }>(
     address: string,

@@ -1,7 +1,7 @@
-// One connection of a mesh. `Link` holds the state that mesh.ts keeps per connection. Subclasses
-// carry the messages: ZmtpMeshConnection as bytes, and the simulator's SimulatedMeshConnection as
-// objects. This uses inheritance instead of a second object per connection, because creating that
-// object takes 7 % of the time when many nodes come and go.
+// One TCP connection of a mesh. MeshConnection holds the state that mesh.ts keeps for it, and a
+// subclass carries the messages: ZmtpMeshConnection as bytes, and the simulator's
+// SimulatedMeshConnection as objects. This uses inheritance instead of a second object per
+// connection, because creating that object takes 7 % of the time when many nodes come and go.
 
 import { isLoopback } from '../../../protocol/base/addresses.ts'
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -79,7 +79,7 @@ export type ConnectionEvent =
   | { readonly type: 'pong'; readonly number: number | undefined }
   | HeartbeatListRequest
   | HeartbeatList
-  /** Several frames were read, but no whole message. There may be more to read. */
+  /** Many frames or commands were read without a whole message. There may be more to read. */
   | { readonly type: 'passed' }
   /** The other side broke the protocol. Nothing follows. */
   | { readonly type: 'closed'; readonly error: WireError }
@@ -116,7 +116,7 @@ export interface Dial {
 }
 
 /**
- * Creates the connection of a connection.
+ * Creates the object for a TCP connection.
  * @param dial undefined if the connection was accepted.
  */
 export type CreateConnection = (
@@ -185,7 +185,10 @@ export abstract class MeshConnection
   stream!: Stream
   /** Whether the connection belongs to the mesh: false after it was closed, refused or lost. */
   live = false
-  /** The node that the handshake has named. The inbox of a foreign peer may name none. */
+  /**
+   * The node that the handshake has named. A foreign peer (any ZRE node that is not Lyre) may name
+   * none if we dial it.
+   */
   uuid: Uuid | undefined = undefined
   /** Whether its peer is known, by its HELLO or because it continues an earlier session. */
   known = false
@@ -349,9 +352,9 @@ export abstract class MeshConnection
   // Confirmations.
 
   /**
-   * Asks the other side to confirm everything that was written so far.
-   * @param number identifies the PING. It must be impossible to guess, because an answer frees
-   *   memory.
+   * Sends a ZMTP PING, whose answer confirms everything that was written so far. It does nothing if
+   * too many PINGs are unanswered.
+   * @param number identifies the PING, and must be impossible to guess (ping-nonces.ts).
    */
   queuePing(number: number, now: number, mailbox: Mailbox | undefined): void {
     const pings = this.#pings ?? []
@@ -364,12 +367,15 @@ export abstract class MeshConnection
     this.encodePing(number)
   }
 
-  /** Puts a PING between two messages. */
+  /** Puts a ZMTP PING between two messages, to measure how long the queue before it takes. */
   measure(): void {
     if (this.#takesManyPings && (this.#pings?.length ?? 0) < PINGS_MAX) this.owner.measure(this)
   }
 
-  /** A foreign peer needs several PINGs at once only to show its progress on a slow link. */
+  /**
+   * Whether several PINGs may be unanswered at once. That holds for each Lyre peer. For other peers
+   * it holds only if the link may be slow, where their answers show the progress.
+   */
   get #takesManyPings(): boolean {
     return this.resumable || !this.isUnlimited
   }
@@ -395,7 +401,7 @@ export abstract class MeshConnection
     return this.resumable ? this.position - this.#confirmedTo : 0
   }
 
-  /** Bytes behind the oldest PING that still waits for its answer. */
+  /** Bytes that were written after the oldest PING that has no answer yet. */
   get bytesSinceOldestPing(): number {
     return this.position - (this.#pings?.[0]?.position ?? this.position)
   }
@@ -426,8 +432,8 @@ export abstract class MeshConnection
   }
 
   /**
-   * Everything that has arrived was read. Reports progress to the other side if it has had no reply
-   * for a while.
+   * A batch of reading has ended. If the other side has been sending for a while without getting
+   * anything back, this tells it that its data arrives.
    */
   handleRead(now: number, progressMs: number): void {
     const since = this.readingSince

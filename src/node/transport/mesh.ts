@@ -1,6 +1,11 @@
-// The connections of a node. Peers dial our inboxes, and we dial theirs to write our mailboxes.
-// harmony.ts decides which peers to dial, which connections to hold and which to close; the mesh
-// does it. Its connections carry the messages as bytes or, in the simulator, as objects.
+// The TCP connections of a node. Peers dial our inboxes, and we dial theirs to write our mailboxes.
+// The peer machine (harmony.ts) decides which peers to dial, which connections to hold and which to
+// close, and the mesh does it.
+//
+// Several rules here follow from one fact about TCP. When a process exits, its kernel goes on
+// sending what the process has written. But if any data arrives for the closed socket, even a PONG,
+// the kernel resets the connection and discards what it has not sent yet. So our answers can
+// destroy the last messages of a peer that has exited, and its answers can destroy ours.
 // Spec: harmony.md 2, zmtp.md.
 
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
@@ -54,13 +59,15 @@ export interface MeshOptions extends ConnectionOptions {
 }
 
 /**
- * The functions that the mesh calls. While one of its own methods runs, it calls only `mailbox`,
- * `sessionWith`, `written` and `rearmTimer`.
+ * The callbacks of the mesh. Commands such as dial(), write() and close() call only `mailbox`,
+ * `sessionWith`, `written` and `rearmTimer` before they return, so the peer machine can give them
+ * safely. Events of streams and handleTimeout() call the others too.
  */
 export interface MeshHandlers {
   changed(id: ConnectionId, change: ConnectionChange): void
   /**
-   * Bytes arrived. The calls for the messages in them follow with the same `now`, and then heard().
+   * Bytes arrived. The calls for the messages in them follow with the same `now`, and then
+   * batchRead().
    */
   activity(id: ConnectionId, now: number): void
   message(id: ConnectionId, message: ZreMessage, now: number): void
@@ -69,7 +76,7 @@ export interface MeshHandlers {
     command: HeartbeatListRequest | HeartbeatList,
     now: number,
   ): void
-  /** All messages that arrived have been reported. */
+  /** A batch of reading has ended. A held or throttled connection may have more messages. */
   batchRead(): void
   /** @returns the messages to write over a connection. */
   mailbox(id: ConnectionId): Mailbox | undefined
@@ -99,8 +106,8 @@ const MESSAGE_COST = 512
  */
 const BATCH_COST_MAX = 16 * MESSAGE_COST
 /**
- * A receiver's kernel takes this much at once, by the default of Linux. The rest waits in the
- * sender's kernel, which drops it if a PONG arrives after the process has ended.
+ * The default TCP receive buffer of Linux. Data beyond it stays in our kernel until the peer reads,
+ * and is lost if a PONG arrives after our process has exited.
  */
 const RECEIVE_BUFFER_BYTES = 131_072
 /** TCP sends ten segments before it waits for the other side (RFC 6928). */
@@ -377,6 +384,8 @@ export class Mesh {
     const connection = this.#connections.get(id)
     if (connection === undefined || this.backlogBytes(id) > 0) return false
 
+    // The first window of data after an unanswered PING leaves together with it. Any more data may
+    // still be in our kernel when the PONG arrives and resets the connection.
     const isLocal = connection.stream.remoteAddress === connection.stream.localAddress
     const windowBytes = isLocal ? LOCAL_WINDOW_BYTES : FIRST_WINDOW_BYTES
     const mayBeOvertaken = Math.min(connection.bytesSinceOldestPing, unreadBytes) > windowBytes
@@ -480,8 +489,9 @@ export class Mesh {
   }
 
   /**
-   * Our connection to a peer is lost, so harmony.ts may soon close the peer's connection with all
-   * its unread messages. They cannot wait for later turns.
+   * Our outbound connection to a peer is lost, so the peer machine may soon close the inbound one
+   * too, with all its unread messages. This lifts the time limit for reading that connection, so
+   * that the peer's last messages are delivered first.
    */
   #readLastMessages({ uuid }: MeshConnection): void {
     for (const other of this.#connections.values()) {
@@ -597,7 +607,8 @@ export class Mesh {
     if (!connection.live) return
     connection.handleRead(now, this.#options.progressMs)
     if (connection.outputBytes > 0 && !connection.isThrottled) this.#sendReplies(connection, now)
-    // Its next messages take time too, and the answers must not wait for them.
+    // The handlers for this connection are slow, and it has more messages for the next turn. Write
+    // the output of all connections now, so that no reply waits for that batch too.
     if (connection.isThrottled && connection.spentMs > 0) this.#flushAll()
 
     if (connection.input !== 'reading') return
@@ -606,8 +617,10 @@ export class Mesh {
   }
 
   /**
-   * Writes the answers to what was read. If the peer may have exited during slow handlers, they
-   * wait for a turn without new bytes, because an answer makes its kernel discard unsent data.
+   * Schedules our replies to what was read, such as PONGs. While slow message handlers ran here,
+   * the peer's process may have exited with its last messages still in its kernel, and a reply
+   * would destroy them (see the top of this file). In that case the replies wait for a turn of the
+   * event loop in which no more bytes arrive.
    */
   #sendReplies(connection: MeshConnection, now: number): void {
     if (connection.spentMs === 0 || !this.#readFairness.isUntimed(connection, now)) {
@@ -624,12 +637,14 @@ export class Mesh {
   }
 
   /**
-   * Gives a throttled connection its next turn. Its bytes may take many turns without a new read,
-   * so each turn counts as an arrival, for progress reports and for the deadline of the peer.
+   * Gives a throttled connection its next turn. Its buffered data can last for many turns without a
+   * read from the socket. So each turn counts as if data had just arrived: we keep sending progress
+   * reports, and the peer does not time out.
    */
   #wake(connection: MeshConnection): void {
     const now = this.#host.clock.now()
-    // The answers of its last turn have waited until now, when we know whether the peer has left.
+    // Send the replies that were held back in its last turn, unless the peer seems to have exited
+    // (see #sendReplies()).
     if (connection.outputBytes > 0 && !this.#readFairness.isUntimed(connection, now))
       this.#flush(connection)
 

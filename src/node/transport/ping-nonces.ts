@@ -1,5 +1,6 @@
-// The numbers in our PINGs. They must be impossible to guess, because the answer to a PING frees
-// memory.
+// The numbers in our PINGs. A PONG makes us discard our copies of the messages before its PING. A
+// peer that could guess the number could confirm messages that it has not read, and so get around
+// the limits of its queue.
 
 import type { Host } from '../../host/host.ts'
 

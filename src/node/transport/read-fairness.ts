@@ -3,8 +3,9 @@
 // messages can take a second. A slow handler needs that long for a few messages, so a turn also
 // has a limit of time, after which the node writes its answers and lets its timers run.
 //
-// That wait must not lose the last messages of a peer that leaves. So the loss of our connection to
-// a peer gives its messages one turn without a limit of time (harmony.md 5.2, 5.11).
+// Putting messages off to later turns must not lose the last ones of a peer that leaves. So when
+// our connection to a peer is lost, the time limit for its messages is lifted for a moment, or
+// until they have used up their share of bytes (harmony.md 5.2, 5.11).
 
 import type { Clock } from '../../host/host.ts'
 

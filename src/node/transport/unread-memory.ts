@@ -9,7 +9,7 @@ export interface UnreadConnection {
   countedBytes: number
   /** Since when it has had unread data without completing a message. */
   unreadSince: number | undefined
-  /** Whether its peer has sent a HELLO. */
+  /** Whether its peer has sent a HELLO or has resumed a session. */
   readonly known: boolean
 }
 
