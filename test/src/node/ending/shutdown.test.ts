@@ -77,6 +77,17 @@ t.test('the signal of stop() ends the wait, and hooks learn that', async (t) => 
   t.strictSame(warnings, [])
 })
 
+t.test('a stop with an endless lingerMs waits as long as a hook needs', async (t) => {
+  const { ada, bob, heard, warnings, stop } = await meet(t)
+  ada.beforeStop(async () => {
+    await new Promise((resolve) => ada.clock.schedule(5_000, resolve))
+    ada.whisper(bob.uuid, 'last words')
+  })
+  await stop({ lingerMs: Number.POSITIVE_INFINITY })
+  t.strictSame(heard, ['last words', 'goodbye'])
+  t.strictSame(warnings, [])
+})
+
 t.test('a hook has to be a function', async (t) => {
   const { ada } = await meet(t)
   t.throws(() => ada.beforeStop('flush'), { name: 'UsageError', message: /takes a function/ })
