@@ -8,6 +8,7 @@ import { planRun, type RunOptions, run, Simulation } from '../../../sim/index.ts
 import { ApplicationFaults, IntendedError } from '../../../sim/runs/application-faults.ts'
 import { NO_FAULTS } from '../../../sim/runs/faults/fault-list-parser.ts'
 import { Random } from '../../../sim/world/random.ts'
+import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { FIDELITIES } from '../../support/simulation.ts'
 
 for (const fidelity of FIDELITIES) {
@@ -94,10 +95,11 @@ t.test('a reader that misses events without an overrun is found', async (t) => {
   const ada = simulation.createLyre(applicationFaults.options({}))
   const bob = simulation.createLyre()
 
-  const events = ada.events
+  const sender = ownSenderOf(ada)
+  const { events } = sender
   // It drops each third event without an `overrun`.
-  ada.events = () => {
-    const stream = events.call(ada)
+  sender.events = () => {
+    const stream = events()
     let count = 0
     const next = stream.next.bind(stream)
     stream.next = async () => {
