@@ -301,7 +301,11 @@ export class Shutdown {
   /** Resolves as soon as the condition holds, the time is up or the signal is aborted. */
   async #waitUntil(isDone: () => boolean, limits: DeliveryLimits): Promise<void> {
     const poll = (): true | undefined => isDone() || undefined
-    await this.#node.waiters.wait(limits, { poll, late: () => '' }).catch(() => {})
+    try {
+      await this.#node.waiters.wait(limits, { poll, late: () => '' })
+    } catch {
+      // The stop goes on in any case. wait() throws at once if the signal is aborted already.
+    }
   }
 
   /** @returns a function that says whether all promises have resolved. */
