@@ -6,7 +6,15 @@ import { startChild } from '../support/child.ts'
 const SCRIPT = new URL('./aging.mjs', import.meta.url)
 const FLAGS = ['--allow-natives-syntax', '--expose-gc']
 /** These hold keys, messages or connections. */
-const HOLDERS = ['Lyre', 'Mailbox', 'MessageConnection', 'PeerRecord', 'Replica', 'Tcp', 'ZmtpLink']
+const HOLDERS = [
+  'Lyre',
+  'Mailbox',
+  'MessageConnection',
+  'PeerRecord',
+  'Replica',
+  'Tcp',
+  'ZmtpMeshConnection',
+]
 
 t.test('objects stay fast after all earlier ones were collected, and none is kept', async (t) => {
   const child = startChild(t, SCRIPT, [t.testdir()], FLAGS)

@@ -4,15 +4,17 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import t from 'tap'
 import * as protocol from '../../protocol/index.ts'
+import * as lyre from '../../src/index.ts'
 
 const ROOT = new URL('../../', import.meta.url)
 const CORE = ['protocol/peers/', 'protocol/links/', 'protocol/zmtp/', 'src/node/']
 
-/** `lyre/protocol` exports these, so their names have to stay. */
+/** `lyre` or `lyre/protocol` exports these, so their names have to stay. */
 const EXPORTED = [
   'AcceptingMechanism',
   'DiallingMechanism',
   'NullMechanism',
+  'StatusWatch',
   'ZmtpConnection',
   'ZmtpMessage',
 ]
@@ -37,7 +39,7 @@ t.test('each class of the core has the name of its file, unless it is exported',
 
   t.strictSame(misnamed.sort(), EXPORTED)
   t.strictSame(
-    Object.keys(protocol)
+    Object.keys({ ...lyre, ...protocol })
       .filter((name) => EXPORTED.includes(name))
       .sort(),
     EXPORTED,

@@ -437,7 +437,7 @@ interface Codes {
    */
   'shout-invalid': Code<'event'>
 
-  // UsageWarnings of a program.
+  // Mistakes of a program.
 
   /**
    * A `beforeStop()` hook threw or timed out, or an `every()` callback timed out while the node

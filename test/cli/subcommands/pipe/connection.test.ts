@@ -9,6 +9,8 @@ import { startNodes } from '../../../support/simulation.ts'
 async function start(t: Test, options = {}) {
   const { simulation, nodes } = await startNodes(t, { name: 'pipe' }, { name: 'ada' })
   const [lyre, ada] = nodes
+  const warnings = []
+  lyre.on('warning', ({ code }) => warnings.push(code))
   await simulation.run(2_000)
   const output = new PassThrough()
   const errors = new PassThrough()
@@ -21,7 +23,7 @@ async function start(t: Test, options = {}) {
     return simulation.runUntil(connection.execute(lines()))
   }
   const close = () => simulation.runUntil(connection.close())
-  return { simulation, ada, output, errors, send, close }
+  return { simulation, ada, output, errors, warnings, send, close }
 }
 
 t.test('commands go on if no reply is read, and an overrun counts the dropped ones', async (t) => {
@@ -52,11 +54,12 @@ t.test('the last message gets the time that a slow link needs', async (t) => {
 })
 
 t.test('a last message that is not confirmed is reported', async (t) => {
-  const { simulation, ada, errors, send, close } = await start(t)
+  const { simulation, ada, errors, warnings, send, close } = await start(t)
   simulation.unplug(ada)
   await send({ whisper: 'ada', content: 'x' })
   t.equal(await close(), false)
   t.match(String(errors.read()), 'may not have arrived')
+  t.strictSame(warnings, ['work-unsent'])
 })
 
 t.test(
