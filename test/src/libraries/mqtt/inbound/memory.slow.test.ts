@@ -24,7 +24,8 @@ t.test('nothing remains of proxies that have left', async (t) => {
   }
 
   const listenerCount = () => LibraryListeners.of(lyre)?.count
-  await region.run(5_000)
+  // The bridge has one more listener once it leads its site.
+  await region.run(30_000)
   const listeners = listenerCount()
   const filters = broker.filters.length
 
