@@ -7,6 +7,7 @@ export { defineService, inferService, methodOf, service } from './index.ts'
 export let all = tab.all
 export let CallError = tab.CallError
 export let callContext = tab.callContext
+export let collect = tab.collect
 export let serve = tab.serve
 export let use = tab.use
 export let findServers = needsNode
@@ -22,7 +23,7 @@ type NodeServices = typeof tab &
  * mode. Unlike a page, such a bundle has the entry 'lyre', which calls this.
  */
 export function switchToNode(node: NodeServices): void {
-  ;({ all, CallError, callContext, serve, use } = node)
+  ;({ all, CallError, callContext, collect, serve, use } = node)
   ;({ findServers, servers, watchDescriptions, watchServers } = node)
 }
 
