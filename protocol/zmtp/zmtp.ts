@@ -437,7 +437,7 @@ export class ZmtpConnection {
   }
 
   /**
-   * Queues a call for the heartbeat list of the other side, or our heartbeat list (zmtp.md 9). The
+   * Queues a request for the other side's heartbeat list, or our own list (zmtp.md 9). The
    * connection has to be ready.
    */
   sendHeartbeatCommand(command: HeartbeatListRequest | HeartbeatList): void {

@@ -26,7 +26,7 @@ const LARGE_ROUND_TRIPS = 4
 
 /**
  * Whether a sender should wait before it sends more to a peer.
- * @param connectionCount how many links share the assumed rate.
+ * @param linkCount how many links share the assumed rate.
  */
 export function mustWait(peer: PeerRecord, sender: Sender, linkCount = 1): boolean {
   const { mailbox } = peer
@@ -126,7 +126,10 @@ export function mustKeep(
   return mailbox.inFlight.bytes > estimate.windowBytes(isJustInTime ? JUST_IN_TIME_MS : FRESH_MS)
 }
 
-/** The name of a library begins with that of its channel, which has no line feed. */
+/**
+ * The sender name of a group with the policy `keep-latest`. It begins with a line feed, which no
+ * name of a channel has, so that it cannot equal the sender name of a library.
+ */
 export function senderOf(group: string): string {
   return `\n${group}`
 }
