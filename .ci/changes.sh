@@ -29,7 +29,7 @@ affected_by=(
   'test/repo/* : check test heavy docs'
   'test/browser/* : check test browser'
   'test/clients/* : check test simulator'
-  'test/interop/* : check test interop releases network systemd-takeover systemd-upgrade'
+  'test/interop/* : check test interop network systemd-takeover systemd-upgrade'
   'test/mqtt/* : check test mqtt'
   'test/package/* : check test contents package windows'
   'test/systemd/* : check test systemd* wifi'

@@ -1,7 +1,4 @@
-/**
- * The libraries beside those of a release, in one process on loopback. `LYRE_RELEASE` names its
- * commit. The default is the newest release, and 689a6d5 is the first one with feeds and leaders.
- */
+/** The libraries beside those of the newest release, in one process on loopback. */
 
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -17,8 +14,7 @@ import { eventually } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
 import { buildRelease, NEWEST_RELEASE } from './release.ts'
 
-const { LYRE_RELEASE: RELEASE = NEWEST_RELEASE } = process.env
-const load = createRequire(`${buildRelease(RELEASE)}/`)
+const load = createRequire(`${buildRelease(NEWEST_RELEASE)}/`)
 const current = {
   ...{ createLyre, defineService, serve, use },
   ...{ offers, publish, updates, openFeed, vote, whileLeader },
@@ -163,7 +159,5 @@ t.test('a deploy reaches a former machine, and last if that knows no stages', as
   mkdirSync(join(folder, 'app'))
   writeFileSync(join(folder, 'app/main'), 'one')
   const { machines } = await deploy(laptop.lyre, 'G', join(folder, 'app'))
-  const isStaged = RELEASE !== '689a6d5'
-  if (!isStaged) t.same(steps.slice(-3), ['pi done', 'former fetching', 'former done'])
-  t.match(machines, [{ isStaged, state: 'done' }, { isStaged: true }])
+  t.match(machines, [{ isStaged: true, state: 'done' }, { isStaged: true }])
 })

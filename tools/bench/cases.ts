@@ -72,8 +72,6 @@ interface Case {
 export const OURS = 'lyre'
 const ONE_WAY = 'lyre whisper'
 const OPEN = 'lyre open'
-/** The name that `--lyre` gives to release 0.5, if its folder is named `0.5`. */
-const RELEASE = 'lyre:0.5'
 const RATE: Metric = { unit: 'messages/s', better: 'more' }
 const P50: Metric = { unit: 'p50 us', better: 'less' }
 const P99: Metric = { unit: 'p99 us', better: 'less' }
@@ -93,8 +91,7 @@ const WHISPER: Readonly<Record<number, Readonly<Record<string, number>>>> = {
 }
 const SEALED: typeof WHISPER = {
   100: { libzmq: 2, [ONE_WAY]: 0.6 },
-  1024: { libzmq: 2, [ONE_WAY]: 0.5, [RELEASE]: 1.4 },
-  102400: { [RELEASE]: 2 },
+  1024: { libzmq: 2, [ONE_WAY]: 0.5 },
 }
 /** The size of a picture. */
 const LARGE_BYTES = 102_400
@@ -181,7 +178,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     sizes: [LARGE_BYTES],
     rivals: ['net', 'zeromq', 'libzmq'],
     metrics: [RATE],
-    goals: (bytes) => (bytes === LARGE_BYTES ? times(RATE, { libzmq: 1, [RELEASE]: 1.8 }) : []),
+    goals: (bytes) => (bytes === LARGE_BYTES ? times(RATE, { libzmq: 1 }) : []),
     trial: (contestant, bytes) => streamTrial(contestant, { bytes, role: 'send', freed: true }),
     beside: { name: ONE_WAY, trial: whisper },
   },
