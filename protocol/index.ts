@@ -280,7 +280,6 @@ export {
   type CatalogEntry,
   CREDIT_VALUES,
   decodeCallMessage,
-  type Encoded,
   type EncodedValue,
   encodeCallMessage,
   measureCallMessage,

@@ -50,28 +50,16 @@ const ERRORS: ReadonlyMap<unknown, ErrorConstructor> = new Map(
   ]),
 )
 
-/** Data for JSON.stringify(), with tags. */
-export interface ExactData {
-  readonly tree: unknown
-  /**
-   * Describes the first value that plain JSON would lose, and its path. Undefined if there is none.
-   */
-  readonly beyondJson: string | undefined
-}
-
 /**
- * Encodes data.
+ * Encodes data with tags, for JSON.stringify().
  * @param placeBytes returns the JSON placeholder for binary data.
  * @throws TypeError that names the value that cannot be encoded, and its path.
  */
-export function toExactData(data: unknown, placeBytes: (bytes: Uint8Array) => unknown): ExactData {
-  const encoder = new Encoder(placeBytes)
-  const json = encoder.encode(data)
-  return { tree: json, beyondJson: encoder.beyondJson }
+export function toExactData(data: unknown, placeBytes: (bytes: Uint8Array) => unknown): unknown {
+  return new Encoder(placeBytes).encode(data)
 }
 
 class Encoder {
-  beyondJson: string | undefined
   readonly #placeBytes: (bytes: Uint8Array) => unknown
   readonly #path: (string | number)[] = []
   #slowCount = 0
@@ -87,13 +75,11 @@ class Encoder {
         return value
       case 'number':
         if (Object.is(value, -0)) return tagged('number', '-0')
-        return Number.isFinite(value) ? value : this.#beyond(`${value}`, 'number', `${value}`)
+        return Number.isFinite(value) ? value : tagged('number', `${value}`)
       case 'undefined':
-        // JSON omits an undefined field, which then reads as undefined too, so nothing is lost.
-        if (typeof this.#path.at(-1) === 'string') return tagged('undefined', 0)
-        return this.#beyond('undefined', 'undefined', 0)
+        return tagged('undefined', 0)
       case 'bigint':
-        if (INTEGER.test(`${value}`)) return this.#beyond('a bigint', 'bigint', `${value}`)
+        if (INTEGER.test(`${value}`)) return tagged('bigint', `${value}`)
         throw this.#refuse(`a bigint of more than ${DIGITS_MAX} digits`, 'pass it as bytes')
       case 'object':
         return value === null ? null : this.#encodeObject(value, isConverted)
@@ -118,10 +104,10 @@ class Encoder {
       throw this.#refuse(nameOf(value), `convert it to a plain ${tag}, or add toJSON()`)
     }
 
-    if (tag === 'Date') return this.#beyond('a Date', tag, value.valueOf())
+    if (tag === 'Date') return tagged(tag, value.valueOf())
     if (tag === 'ArrayBuffer') {
       const bytes = new Uint8Array(value as ArrayBuffer)
-      return this.#beyond(nameOf(value), tag, this.#placeBytes(bytes))
+      return tagged(tag, this.#placeBytes(bytes))
     }
     if (tag === 'Uint8Array' || VIEWS.has(tag)) return this.#encodeView(value as Uint8Array, tag)
 
@@ -132,7 +118,7 @@ class Encoder {
     if (tag === 'Map' || tag === 'Set') {
       const items = [...(value as Iterable<unknown>)]
       this.#countSlow(tag, items)
-      return this.#beyond(`a ${tag}`, tag, mapItems(items, this.#encodeAt))
+      return tagged(tag, mapItems(items, this.#encodeAt))
     }
 
     if (isError(value)) {
@@ -140,7 +126,7 @@ class Encoder {
       const { cause, errors } = value as Partial<AggregateError>
       const hidden = Object.entries({ cause, errors }).filter(([, field]) => field !== undefined)
       const fields = { ...Object.fromEntries(hidden), ...fieldsOfError(value) }
-      return this.#beyond('an Error', 'Error', mapFields(fields, this.#encodeAt, escapeKey))
+      return tagged('Error', mapFields(fields, this.#encodeAt, escapeKey))
     }
 
     if (!hasMembers(value)) return mapFields(value, this.#encodeAt, escapeKey)
@@ -151,8 +137,7 @@ class Encoder {
 
   #encodeView(view: ArrayBufferView, tag: string): unknown {
     const place = this.#placeBytes(new Uint8Array(view.buffer, view.byteOffset, view.byteLength))
-    if (tag !== 'Uint8Array') return this.#beyond(nameOf(view), tag, place)
-    return tagged('readUInt8' in view ? 'Buffer' : tag, place)
+    return tagged(tag === 'Uint8Array' && 'readUInt8' in view ? 'Buffer' : tag, place)
   }
 
   #countSlow(tag: string, content: unknown): void {
@@ -160,11 +145,6 @@ class Encoder {
     if (this.#slowCount <= SLOW_ITEMS_MAX) return
     const what = `more than ${SLOW_ITEMS_MAX} errors and numeric keys of a Map or Set`
     throw this.#refuse(what, 'pass an array of plain data')
-  }
-
-  #beyond(what: string, tag: string, content: unknown): unknown {
-    this.beyondJson ??= what + placeOf(this.#path)
-    return tagged(tag, content)
   }
 
   #refuse(what: string, remedy: string): TypeError {

@@ -43,8 +43,6 @@ export class IncomingCall implements TimedCall {
   readonly method: string
   readonly args: readonly unknown[]
   readonly isIdempotent: boolean
-  /** Whether its caller accepts exact results, which keep types beyond JSON (calls.md 5). */
-  readonly isExact: boolean
   readonly memoryBytes: number
   startBy: number | undefined
   expiresAt = Number.POSITIVE_INFINITY
@@ -66,7 +64,7 @@ export class IncomingCall implements TimedCall {
   hasHeldResult = false
   /** Whether it has ended, or was forgotten. */
   isRemoved = false
-  /** Of an exact stream: the sizes of the values that the caller has not taken, oldest first. */
+  /** Of a stream: the sizes of the values that the caller has not taken, oldest first. */
   untaken: number[] | undefined
   untakenBytes = 0
 
@@ -77,7 +75,6 @@ export class IncomingCall implements TimedCall {
     this.method = message.method
     this.args = message.value
     this.isIdempotent = message.isIdempotent
-    this.isExact = message.isExact === true
     this.memoryBytes = memoryBytes
   }
 
@@ -286,18 +283,13 @@ export class Callee {
       for (const call of calls) {
         if (call.isAborted) continue
         if (hasStarted(call) && !call.isStream) finishing.push(call)
-        else this.#dropAtStop(call)
+        else this.#drop(call)
       }
     }
     return finishing
   }
 
-  #dropAtStop(call: IncomingCall): void {
-    if (!hasStarted(call)) {
-      // Earlier Lyres ignore `stopping`.
-      const { id } = call
-      this.#send(call, encodeCallMessage({ type: 'refusal', id, running: 0, ...STOPPING }))
-    }
+  #drop(call: IncomingCall): void {
     this.#leaveCaller(call)
     this.#abort(call)
   }
@@ -311,8 +303,7 @@ export class Callee {
     for (const { calls } of this.#callers.values()) {
       for (const call of calls.values()) {
         if (call.isAborted) continue
-        this.#leaveCaller(call)
-        this.#abort(call)
+        this.#drop(call)
       }
     }
   }
@@ -341,9 +332,9 @@ export class Callee {
   /** Answers that a call returns a stream. */
   openStream(call: IncomingCall): void {
     call.isStream = true
-    if (call.isExact) call.untaken = []
+    call.untaken = []
     this.#send(call, encodeCallMessage({ type: 'stream', id: call.id }))
-    if (this.#isStopping && !call.isAborted) this.#dropAtStop(call)
+    if (this.#isStopping && !call.isAborted) this.#drop(call)
   }
 
   /**
@@ -351,7 +342,7 @@ export class Callee {
    * @throws TypeError if it cannot be encoded, and what send() throws.
    */
   sendValue(call: IncomingCall, value: unknown): void {
-    const content = encodeCallMessage({ type: 'value', id: call.id, value, isExact: call.isExact })
+    const content = encodeCallMessage({ type: 'value', id: call.id, value })
     this.#send(call, withCopiedBytes(content))
     call.credit--
     if (call.untaken === undefined) return
@@ -385,7 +376,7 @@ export class Callee {
   holdResult(call: IncomingCall, outcome: Outcome): Outcome {
     const isHeld = call.hasHeldResult || call.heldAnswer !== undefined
     if (outcome.type !== 'result' || isHeld || call.isRemoved) return outcome
-    const isCopied = this.#heldResults.hold(call, encodeCallValue(outcome.value, call.isExact))
+    const isCopied = this.#heldResults.hold(call, encodeCallValue(outcome.value))
     call.hasHeldResult = true
     return isCopied ? { type: 'result', value: undefined } : outcome
   }
@@ -400,7 +391,7 @@ export class Callee {
     const message = messageOf(outcome, call, this.#running - 1)
     if (outcome.type !== 'result' || !call.hasHeldResult)
       return withCopiedBytes(encodeCallMessage(message))
-    const held = this.#heldResults.get(call, () => encodeCallValue(outcome.value, call.isExact))
+    const held = this.#heldResults.get(call, () => encodeCallValue(outcome.value))
     return encodeCallMessage(message, held)
   }
 
@@ -587,14 +578,10 @@ function probeOf(id: number, now: number): Frames {
  * The answer message for an outcome. Copies the fields by hand, because an object spread would
  * dominate the cost.
  */
-function messageOf(
-  outcome: Outcome,
-  { id, isExact }: IncomingCall,
-  running: number,
-): CalleeMessage {
+function messageOf(outcome: Outcome, { id }: IncomingCall, running: number): CalleeMessage {
   switch (outcome.type) {
     case 'result':
-      return { type: 'result', id, running, value: outcome.value, isExact }
+      return { type: 'result', id, running, value: outcome.value }
     case 'end':
       return { type: 'end', id, running }
     case 'error':

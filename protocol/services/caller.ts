@@ -9,9 +9,7 @@ import type { Frames } from '../zre/zre.ts'
 import {
   type CalleeMessage,
   type CallHead,
-  type CallMessage,
   type CatalogEntry,
-  decodeCallMessage,
   encodeCallMessage,
   encodeCallValue,
   forbiddenOf,
@@ -44,8 +42,6 @@ export interface CallRequest {
   /** Only peers with this uuid, name or stable id. Default: any. */
   readonly name?: string | undefined
   readonly isIdempotent: boolean
-  /** Whether arguments and results have to keep types beyond JSON (calls.md 5). Default: false. */
-  readonly isExact?: boolean | undefined
   readonly timeoutMs: number
   /** Whether the method only has to start within `timeoutMs` (calls.md 7.5). Default: false. */
   readonly limitsOnlyStart?: boolean | undefined
@@ -97,8 +93,8 @@ export interface CallerHandlers {
    * false.
    */
   awaitsServers?(call: OutgoingCall, now: number): boolean
-  /** The last catalog of a peer. Earlier Lyres send none. */
-  catalogOf?(uuid: Uuid): Catalog | undefined
+  /** The last catalog of a peer. */
+  catalogOf(uuid: Uuid): Catalog | undefined
 }
 
 /** What a callee announces in addition to the names of its services. */
@@ -121,11 +117,6 @@ export class OutgoingCall {
   readonly content: Frames
   /** The memory that it takes at a callee. */
   readonly memoryBytes: number
-  /**
-   * Describes the first argument value that plain JSON cannot hold, so that the call needs an exact
-   * callee.
-   */
-  beyondJson: string | undefined
   /**
    * Whether the call is held back: it keeps its place in the queue, but is not sent until
    * release().
@@ -232,7 +223,8 @@ export class Caller {
     now: number,
   ): OutgoingCall {
     const { service, method, isIdempotent } = request
-    const encoded = encodeCallValue(args, request.isExact)
+    // A toJSON() of the application may make another call, which takes the next id.
+    const encoded = encodeCallValue(args)
     const id = this.#nextId
     const content = encodeCallMessage(
       { type: 'call', id, service, method, value: args, isIdempotent },
@@ -245,7 +237,6 @@ export class Caller {
 
     this.#nextId++
     const call = new OutgoingCall({ id, content, now }, request, receiver)
-    call.beyondJson = encoded.beyondJson
     call.isHeld = isHeld
     this.#calls.set(id, call)
 
@@ -541,32 +532,12 @@ export class Caller {
   }
 
   /**
-   * Sends a call that no peer has, or ends it because none of its servers can take its arguments.
+   * Sends a call that no peer has.
    * @returns false if it has to wait.
    */
   #advance(call: OutgoingCall, now: number): boolean {
     if (call.isHeld || (call.behind !== undefined && isBehind(call))) return false
-    if (this.#place(call, now)) return true
-    const { id, request, beyondJson } = call
-    if (beyondJson === undefined) return false
-    const fitting = this.servers.of(request.service).filter(({ uuid }) => this.#fits(call, uuid))
-    const [server] = fitting
-    if (server === undefined || fitting.some(({ uuid }) => this.#isExactAt(call, uuid)))
-      return false
-    const text = `cannot take ${beyondJson}, because it serves without defineService()`
-    this.#fail(call, {
-      type: 'refusal',
-      id,
-      running: 0,
-      code: 'arguments',
-      text,
-      uuid: server.uuid,
-    })
-    return true
-  }
-
-  #isExactAt({ request }: OutgoingCall, uuid: Uuid): boolean {
-    return this.#handlers.catalogOf?.(uuid)?.services.get(request.service)?.isExact === true
+    return this.#place(call, now)
   }
 
   /**
@@ -583,22 +554,14 @@ export class Caller {
     })
     if (server === undefined) return false
 
-    const isReadable = !call.request.isExact || this.#isExactAt(call, server.uuid)
-    const content = isReadable ? call.content : this.#inPlainJson(call)
-    if (content === undefined) return this.#place(call, now)
-
     this.#sendDeadline(call, server.uuid)
-    if (!this.#handlers.send(server.uuid, content, call)) {
+    if (!this.#handlers.send(server.uuid, call.content, call)) {
       // The send failed, so the peer is about to exit.
       this.servers.remove(server.uuid)
       return this.#place(call, now)
     }
 
     call.places = call.places.length === 0 ? [server.uuid] : [...call.places, server.uuid]
-    if (call.request.limitsOnlyStart && !this.#clocks.has(server.uuid)) {
-      // An earlier Lyre starts the call without asking.
-      call.timeoutAt = Number.POSITIVE_INFINITY
-    }
     server.open++
     server.openBytes += call.memoryBytes
     call.firstSentAt = Math.min(call.firstSentAt, now)
@@ -617,33 +580,15 @@ export class Caller {
     )
   }
 
-  /**
-   * Encodes an exact call as plain JSON, for a callee that is not exact.
-   * @returns undefined if that form exceeds a limit.
-   */
-  #inPlainJson(call: OutgoingCall): Frames | undefined {
-    try {
-      // Decode our own copy, because the application may have changed its arguments meanwhile.
-      const message = decodeCallMessage(call.content) as CallMessage & { readonly type: 'call' }
-      const content = encodeCallMessage({ ...message, isExact: false })
-      this.#handlers.check(content)
-      return content
-    } catch {
-      call.beyondJson = 'arguments of this size'
-      return undefined
-    }
-  }
-
   #isExcluded(call: OutgoingCall, uuid: Uuid, now: number): boolean {
     if (call.places.includes(uuid) || !this.#fits(call, uuid)) return true
     if (now - call.firstSentAt > REPEATABLE_MS && call.formerPlaces.includes(uuid)) return true
-    if (call.beyondJson !== undefined && !this.#isExactAt(call, uuid)) return true
     const server = this.servers.get(uuid) as ServerRecord
     const isForAny = call.request.uuid === undefined && call.request.name === undefined
     if (server.open > 0 && isForAny && this.#handlers.awaitsServers?.(call, now)) return true
     const isSmall = call.memoryBytes <= SMALL_CALL_BYTES
     if (!isSmall) {
-      const roomBytes = this.#handlers.catalogOf?.(uuid)?.roomBytes ?? Number.POSITIVE_INFINITY
+      const roomBytes = this.#handlers.catalogOf(uuid)?.roomBytes ?? Number.POSITIVE_INFINITY
       if (server.openBytes > roomBytes) return true
     }
     if (server.isQuiet) {

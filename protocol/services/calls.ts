@@ -5,7 +5,6 @@
 import { cut, fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
 import { hasOwnedFrames, shareFrame } from '../base/frame-ownership.ts'
 import { type JsonSize, measureJson } from '../base/json-size.ts'
-import { type Path, toPlainData } from '../base/plain-data.ts'
 import { fromExactData, toExactData } from '../base/tagged-json.ts'
 import { type Frames, fits } from '../zre/zre.ts'
 
@@ -31,7 +30,7 @@ export const LIST_BYTES_MAX = 4_194_304
  */
 export const SMALL_CALL_BYTES = 4_096
 /**
- * The flow-control window of an exact stream: the callee waits while this many bytes are unread.
+ * The flow-control window of a stream: the callee waits while this many bytes are unread.
  */
 export const CREDIT_BYTES = 4_194_304
 /** Longer texts of errors are cut. */
@@ -44,17 +43,9 @@ const VALUE_BYTES = 64
  */
 const HEAP_WEIGHT = 4
 
-/** How a value is encoded. */
-export interface Encoded {
-  /** Whether types beyond JSON arrive as they are (calls.md 5). Default: false. */
-  readonly isExact?: boolean | undefined
-}
-
 /** What a node announces about one of its services. */
 export interface CatalogEntry {
   readonly name: string
-  /** Whether its calls may be exact. */
-  readonly isExact: boolean
   /** Null if the node has too many to list them. */
   readonly methods: readonly string[] | null
 }
@@ -69,14 +60,14 @@ export interface Deadline {
 
 /** A message of a caller. `value` is the array of arguments. */
 export type CallerMessage =
-  | (Encoded & {
+  | {
       readonly type: 'call'
       readonly id: number
       readonly service: string
       readonly method: string
       readonly value: readonly unknown[]
       readonly isIdempotent: boolean
-    })
+    }
   | { readonly type: 'cancel'; readonly id: number }
   /** Asks for the callee's time. The answer is a probe with the id 0. */
   | { readonly type: 'clock'; readonly id: 0 }
@@ -88,12 +79,12 @@ export type CallerMessage =
 
 /** A message of a callee. `running` is the number of its calls that have not ended. */
 export type CalleeMessage =
-  | (Encoded & {
+  | {
       readonly type: 'result'
       readonly id: number
       readonly running: number
       readonly value: unknown
-    })
+    }
   | {
       readonly type: 'error' | 'refusal'
       readonly id: number
@@ -105,7 +96,7 @@ export type CalleeMessage =
   /** Asks whether all earlier messages have arrived. */
   | { readonly type: 'echo'; readonly id: 0 }
   | { readonly type: 'stream'; readonly id: number }
-  | (Encoded & { readonly type: 'value'; readonly id: number; readonly value: unknown })
+  | { readonly type: 'value'; readonly id: number; readonly value: unknown }
   | { readonly type: 'end'; readonly id: number; readonly running: number }
   /** It starts no more calls. `value` has the ids of this caller's calls that have started. */
   | { readonly type: 'stopping'; readonly id: 0; readonly value: readonly number[] }
@@ -195,25 +186,31 @@ export interface EncodedValue {
   /** The end of the first frame. */
   readonly text: string
   readonly frames: Frames
-  /** Of an exact value: the first thing in it that plain JSON cannot hold. */
-  readonly beyondJson?: string | undefined
 }
 
 /** @throws TypeError that names what cannot be encoded. Also what getters and toJSON() throw. */
-export function encodeCallValue(value: unknown, isExact: boolean | undefined): EncodedValue {
-  const parts: Uint8Array[] = []
-  if (isExact) {
-    const { tree, beyondJson } = toExactData(value, (bytes) => parts.push(bytes) - 1)
-    return { text: String.fromCharCode(EXACT) + JSON.stringify(tree), frames: parts, beyondJson }
+export function encodeCallValue(value: unknown): EncodedValue {
+  const frames: Uint8Array[] = []
+  const tree = toExactData(value, (bytes) => frames.push(bytes) - 1)
+  return { text: String.fromCharCode(EXACT) + JSON.stringify(tree), frames }
+}
+
+function encodeValueOf(message: CallMessage): EncodedValue | undefined {
+  switch (message.type) {
+    case 'call':
+    case 'result':
+    case 'value':
+      return encodeCallValue(message.value)
+    case 'services':
+    case 'stopping':
+      return { text: JSON.stringify(message.value), frames: [] }
+    case 'catalog': {
+      const entries = message.value.map(({ name, methods }) => ({ name, isExact: true, methods }))
+      return { text: JSON.stringify(entries), frames: [] }
+    }
+    default:
+      return undefined
   }
-  const paths: Path[] = []
-  const tree = toPlainData(value, (bytes, path) => {
-    paths.push([...path])
-    parts.push(bytes)
-    return null
-  })
-  const text = tree === undefined ? '' : JSON.stringify(tree)
-  return { text, frames: parts.length === 0 ? parts : [utf8(JSON.stringify(paths)), ...parts] }
 }
 
 /**
@@ -225,9 +222,7 @@ export function encodeCallMessage(
   message: CallMessage,
   // The value is encoded first, because a toJSON() of the application may make another call, which
   // uses the shared writer.
-  encoded: EncodedValue | undefined = 'value' in message
-    ? encodeCallValue(message.value, (message as Encoded).isExact)
-    : undefined,
+  encoded: EncodedValue | undefined = encodeValueOf(message),
 ): Frames {
   const { type, id } = message
   const isAgain = type === 'call' && message.isIdempotent
@@ -336,10 +331,10 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
     case 'call': {
       const service = reader.text1()
       const method = reader.text1()
-      const { value, isExact } = readValue(reader, content)
+      const value = readValue(reader, content)
       if (!Array.isArray(value)) return undefined
       const isIdempotent = code === IDEMPOTENT_CALL
-      return { type, id, service, method, value, isIdempotent, ...(isExact && { isExact }) }
+      return { type, id, service, method, value, isIdempotent }
     }
 
     case 'cancel':
@@ -364,25 +359,25 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
       return { type, id, count: reader.u32() }
 
     case 'value':
-      return { type, id, ...readValue(reader, content) }
+      return { type, id, value: readValue(reader, content) }
     case 'result':
-      return { type, id, running: reader.u32(), ...readValue(reader, content) }
+      return { type, id, running: reader.u32(), value: readValue(reader, content) }
     case 'end':
       return { type, id, running: reader.u32() }
 
     case 'stopping': {
-      const { value } = readValue(reader, content)
+      const value = readValue(reader, content)
       const isIdList = Array.isArray(value) && value.every(Number.isSafeInteger)
       return isIdList ? { type, id: 0, value } : undefined
     }
     case 'services': {
       const running = reader.u32()
-      const { value } = readValue(reader, content)
+      const value = readValue(reader, content)
       return isNameList(value, SERVICES_MAX) ? { type, id: 0, running, value } : undefined
     }
     case 'catalog': {
       const roomBytes = reader.u64()
-      const value = catalogOf(readValue(reader, content).value)
+      const value = catalogOf(readValue(reader, content))
       return value && { type, id: 0, roomBytes, value, ...(id > 0 && { sentAt: id }) }
     }
 
@@ -410,9 +405,8 @@ function isNameList(value: unknown, countMax: number): value is readonly string[
  * @throws TypeError if it is no list of objects.
  */
 function catalogOf(value: unknown): CatalogEntry[] | undefined {
-  const entries = (value as readonly CatalogEntry[]).map(({ name, isExact, methods }) => ({
+  const entries = (value as readonly CatalogEntry[]).map(({ name, methods }) => ({
     name,
-    isExact: isExact === true,
     methods: Array.isArray(methods) ? methods : null,
   }))
   const names = entries.map(({ name }) => name)
@@ -420,18 +414,18 @@ function catalogOf(value: unknown): CatalogEntry[] | undefined {
   return isNameList(names, SERVICES_MAX) && isNameList(methods, METHODS_MAX) ? entries : undefined
 }
 
-function readValue(reader: Reader, [, ...frames]: Frames): Encoded & { readonly value: unknown } {
-  if (reader.left === 0) return { value: undefined }
+function readValue(reader: Reader, [, ...frames]: Frames): unknown {
+  if (reader.left === 0) return undefined
   const text = reader.rest()
   if (text[0] === EXACT) {
     const tree: unknown = JSON.parse(fromUtf8(text.subarray(1)))
-    return { value: fromExactData(tree, inOrder(frames)), isExact: true }
+    return fromExactData(tree, inOrder(frames))
   }
   // The value itself may be bytes, so it is wrapped in an array that a path can point into.
   const place: readonly unknown[] = [JSON.parse(fromUtf8(text))]
   const [paths, ...parts] = frames
   if (paths !== undefined) putBytes(place, JSON.parse(fromUtf8(paths)), parts)
-  return { value: place[0] }
+  return place[0]
 }
 
 /**

@@ -28,17 +28,10 @@ export function captureSite(above: unknown = captureSite): CallSite {
   return site
 }
 
-/**
- * Replaces an error's stack with the captured one.
- * @param title the text after the error's name in the first line of the stack.
- */
-export function withSite<Thrown extends Error>(
-  error: Thrown,
-  { stack }: CallSite,
-  title: string = error.message,
-): Thrown {
+/** Replaces an error's stack with the captured one. */
+export function withSite<Thrown extends Error>(error: Thrown, { stack }: CallSite): Thrown {
   // The stack may not be a string if the program has set Error.prepareStackTrace.
   if (typeof stack !== 'string') return error
-  error.stack = `${error.name}: ${title}\n${stack.replace(/^(Error|\[object Object\]).*\n?/, '')}`
+  error.stack = `${error.name}: ${error.message}\n${stack.replace(/^(Error|\[object Object\]).*\n?/, '')}`
   return error
 }

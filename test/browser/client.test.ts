@@ -2,13 +2,7 @@
 
 import t from 'tap'
 import { text } from '../../src/index.ts'
-import {
-  callContext,
-  defineService,
-  serve,
-  service,
-  use,
-} from '../../src/libraries/services/index.ts'
+import { callContext, defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { LAN_NAME, openSite } from '../support/browser.ts'
 import { eventually } from '../support/heard.ts'
@@ -85,8 +79,8 @@ t.test('a tab calls and serves, with bytes, streams and errors', async (t) => {
     const ended = new Promise((resolve) => {
       end = resolve
     })
-    api.serve(lyre, api.service('box'), {
-      echo: (data, { peer }) => ({ data, from: peer.name }),
+    api.serve(lyre, api.defineService('box'), {
+      echo: (data) => ({ data, from: api.callContext().peer.name }),
       fail: () => Promise.reject(Object.assign(new Error('no'), { code: 'empty' })),
       ended: () => ended,
       async *count() {
@@ -100,7 +94,7 @@ t.test('a tab calls and serves, with bytes, streams and errors', async (t) => {
   }
 
   const consume = async (api, lyre) => {
-    const box = api.use(lyre, api.service('box'), { findMs: 30_000 })
+    const box = api.use(lyre, api.defineService('box'), { findMs: 30_000 })
     const { data, from } = await box.echo([Uint8Array.of(7)])
     let sum = 0
     for await (const count of box.count()) {
@@ -113,7 +107,7 @@ t.test('a tab calls and serves, with bytes, streams and errors', async (t) => {
     return [from, data[0] instanceof Uint8Array, sum, await box.ended(), ...codes]
   }
 
-  const inNode = { serve, service, use }
+  const inNode = { callContext, defineService, serve, use }
   provide(inNode, site.ada.lyre)
   await page.evaluate(`(${provide})(api, lyre)`)
 
@@ -122,13 +116,13 @@ t.test('a tab calls and serves, with bytes, streams and errors', async (t) => {
   t.same(await consume(inNode, site.ada.lyre), ['ada', ...results])
 
   const reply = await page.evaluate(async () => {
-    for await (const { peer, error } of api.all(lyre, api.service('box')).fail())
+    for await (const { peer, error } of api.all(lyre, api.defineService('box')).fail())
       return `${peer.name} ${error}`
   })
-  t.equal(reply, 'ada CallError: no')
+  t.equal(reply, 'ada CallError: box.fail failed at ada: no')
 })
 
-t.test('a tab calls and serves a service of defineService()', async (t) => {
+t.test('calls of a tab keep their types, their order and their errors', async (t) => {
   const site = await openSite(t, OPTIONS)
   const page = await joinTab(site)
 
@@ -211,7 +205,7 @@ t.test(
     const { host, ada, server } = site
     const page = await joinTab(site)
     await page.evaluate(async () => {
-      api.serve(lyre, api.service('bell'), { ring: () => 'ding' })
+      api.serve(lyre, api.defineService('bell'), { ring: () => 'ding' })
       await lyre.set('tilt', 3)
     })
     await server.close()
@@ -219,7 +213,7 @@ t.test(
     await serveWeb(host.lyre, { ...OPTIONS, port: server.port })
     t.match(await ada.next('join', 'tab'), { group: 'G' })
     t.match(await ada.next('value', 'tab'), { value: 3 })
-    t.equal(await use(ada.lyre, service('bell')).ring(), 'ding')
+    t.equal(await use(ada.lyre, defineService('bell')).ring(), 'ding')
     await until(
       page,
       () =>

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import t from 'tap'
 import { text } from '../../src/index.ts'
-import { serve, service } from '../../src/libraries/services/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openBrowser, openSite, shows, type, unfolded } from '../support/browser.ts'
 import { run, startCommand } from '../support/command.ts'
@@ -38,7 +38,7 @@ t.test('a keyboard reaches the details of a node, and a group filters the list',
   const { ada, server, open } = await openSite(t)
   ada.lyre.join('HALL')
   ada.lyre.set('temperature', 21.5)
-  serve(ada.lyre, service('lamp'), {})
+  serve(ada.lyre, defineService('lamp'), {})
   const page = await open(unfolded(server.url))
   await shows(page, 'Nodes', 'ada HALL')
   for (const key of [...Array(12).fill('Tab'), 'ArrowDown', 'ArrowUp', 'Enter'])

@@ -6,16 +6,7 @@ import * as browser from 'lyre/browser'
 import { exportFeed } from 'lyre/feeds'
 import { whileLeader } from 'lyre/leaders'
 import { openMap } from 'lyre/maps'
-import {
-  all,
-  collect,
-  defineService,
-  type Handlers,
-  inferService,
-  type Reply,
-  serve,
-  service,
-} from 'lyre/services'
+import { all, collect, defineService, inferService, type Reply, serve } from 'lyre/services'
 import { type Scenario, Simulation, scenario } from 'lyre/sim'
 import * as z from 'zod'
 
@@ -26,7 +17,6 @@ interface Lamp {
 const lyre = createLyre()
 const tab = await browser.join()
 const lamp = defineService<Lamp>('lamp')
-const former = service<Lamp>('lamp')
 const inferred = inferService('fan', { spin: { arguments: z.tuple([]), result: z.number() } })
 const set = () => 'on'
 const level = () => 1
@@ -41,20 +31,10 @@ serve(lyre, lamp, { set: level, level })
 serve(lyre, lamp, { set, level }, { onErorr() {} })
 // Error: 'spin'
 serve(lyre, inferred, {})
-// Error: 'level'
-serve(lyre, former, { set })
 // Error: ServiceDefinition
 serve(lyre, 'lamp', { set, level })
 // Error: 'level'
 browser.serve(tab, lamp, { set })
-// Error: 'level'
-browser.serve(tab, former, { set })
-
-const handlers: Handlers<Lamp> = { set: (_, context) => context.peer.name, level }
-const served: Parameters<typeof serve<Lamp>> = [lyre, former, handlers]
-serve(...served)
-const servedInTab: Parameters<typeof browser.serve<Lamp>> = [tab, former, handlers]
-browser.serve(...servedInTab)
 
 const keys = { limit: z.number().default(20) }
 // Error: 'key'

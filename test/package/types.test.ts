@@ -12,7 +12,7 @@ import { createProject, ROOT, runProgram, succeed, TIMEOUT_MS, tool, write } fro
 const PROGRAM = `
 import { createLyre, text, TimeoutError, UsageError, WireError, type Lyre, type LyreEvents } from 'lyre'
 import { encodeBeacon, Harmony, Places, type Uuid } from 'lyre/protocol'
-import { callContext, defineService, serve, service, use } from 'lyre/services'
+import { callContext, defineService, serve, use } from 'lyre/services'
 import { planRun, run, Simulation, type Verdict } from 'lyre/sim'
 
 export const lyre: Lyre = createLyre({ name: 'ada' })
@@ -31,8 +31,8 @@ export async function live(): Promise<void> {
   await lyre[Symbol.asyncDispose]()
 }
 interface Lamp { set(on: boolean): boolean; level(): AsyncIterable<number> }
-const lamp = service<Lamp>('lamp', { set: { idempotent: true } })
-serve(lyre, lamp, { set: (on, { peer }) => on && peer.name !== '', async *level() { yield 1 } })
+const lamp = defineService<Lamp>('lamp', { set: { idempotent: true } })
+serve(lyre, lamp, { set: (on) => on && callContext().peer.name !== '', async *level() { yield 1 } })
 export async function shine(): Promise<boolean> {
   for await (const level of use(lyre, lamp).level()) if (level > 1) break
   return use(lyre, lamp, { timeoutMs: 5 }).set(true)
@@ -320,11 +320,11 @@ t.test('each value that require() returns has a type', async (t) => {
 
 t.test('a page gets the types of /lyre.js as the guide says', async (t) => {
   write(project, {
-    'page.mts': `import { join, service, text, use } from '/lyre.js'
+    'page.mts': `import { defineService, join, text, use } from '/lyre.js'
       const lyre = await join({ name: 'ada' })
       lyre.on('shout', ({ peer, content }) => lyre.whisper(peer, text(content)))
       // @ts-expect-error
-      use(lyre, service<{ set(on: boolean): void }>('lamp')).set('on')
+      use(lyre, defineService<{ set(on: boolean): void }>('lamp')).set('on')
       // @ts-expect-error
       lyre.on('enter', ({ content }) => content)`,
   })

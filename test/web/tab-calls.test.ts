@@ -30,7 +30,7 @@ function start(handlerOf) {
   const call = async (name, method = 'move') => {
     const leaving = new AbortController()
     const options = { peer: { uuid: 'A', name: 'ada' } }
-    const request = { service: 'motor', method, args: [name], options, isExact: true }
+    const request = { service: 'motor', method, args: [name], options }
     node.call(() => request, { signal: leaving.signal }).catch(() => {})
     await settle()
     return () => leaving.abort()

@@ -170,14 +170,12 @@ t.test('long bytes of a result reach a tab beside its JSON', async (t) => {
   const { simulation, ada, tab, post } = await start(t)
   const photo = Buffer.alloc(5_000_000, 7)
   serve(ada, defineService('camera'), { read: () => ['€', photo] })
-  for (const [index, isExact] of [false, true].entries()) {
-    const call = { service: 'camera', method: 'read', args: [], options: {}, isExact }
-    post({ first: 3 + index, commands: [{ call: { step: 'call', id: index, data: pack(call) } }] })
-    await simulation.run(5_000)
-    const { data, frames } = tab.lines.at(-1).call
-    t.ok(data.length < 100)
-    t.ok(photo.equals(unpack(data, frames)[1]))
-  }
+  const call = { service: 'camera', method: 'read', args: [], options: {} }
+  post({ first: 3, commands: [{ call: { step: 'call', id: 0, data: pack(call) } }] })
+  await simulation.run(5_000)
+  const { data, frames } = tab.lines.at(-1).call
+  t.ok(data.length < 100)
+  t.ok(photo.equals(unpack(data, frames)[1]))
 })
 
 t.test('a value that has waited for a sleeping tab has its true age', async (t) => {

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { BROWSER_HEADER } from '../../protocol/zre/zre.ts'
 import { listFeeds } from '../../src/libraries/feeds/index.ts'
-import { serve, service } from '../../src/libraries/services/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { formatted, label, rounded } from '../../web/page/text-formatting.ts'
 import { ticksFor } from '../../web/page/values/axis-ticks.ts'
 import { csvLineOf, csvOf } from '../../web/page/values/csv.ts'
@@ -183,7 +183,7 @@ t.test('stopped devices stay until they are dismissed, and passers-by do not', a
   const { simulation, view, start, stop, rows, dead } = await watch(t)
   const visitor = { headers: { 'lyre-visitor': 'yes' } }
   const pump = await start('pump')
-  serve(pump, service('pump'), {})
+  serve(pump, defineService('pump'), {})
   const nodes = [
     pump,
     await start('bed', { level: 1 }),

@@ -71,7 +71,6 @@ function damaged(random: Random, frame: Uint8Array): Uint8Array {
 
 /** An intact message is also checked here, because its data are known. */
 function drawCall(random: Random): Frames {
-  const isExact = random.once(2)
   const bytes = new Uint8Array(random.below(9))
   const data = JSON.parse(JSON.stringify(drawData(random)))
   const beyond = [
@@ -81,20 +80,20 @@ function drawCall(random: Random): Frames {
     new Map([[data, new Set([bytes])]]),
     new Int32Array(2),
   ]
-  const value = [data, bytes, isExact ? random.pick(beyond) : null].slice(random.below(3))
+  const value = [data, bytes, random.pick(beyond)].slice(random.below(3))
 
   const id = random.u32()
   const running = random.below(9)
   const message = random.pick<CallMessage>([
-    { type: 'call', id, service: 'a', method: 'b', value, isIdempotent: random.once(2), isExact },
-    { type: 'result', id, running, value, isExact },
-    { type: 'value', id, value, isExact },
+    { type: 'call', id, service: 'a', method: 'b', value, isIdempotent: random.once(2) },
+    { type: 'result', id, running, value },
+    { type: 'value', id, value },
     { type: random.pick(['cancel', 'stream'] as const), id },
     { type: 'more', id, count: random.u32() },
     { type: 'end', id, running },
     { type: random.pick(['error', 'refusal'] as const), id, running, code: 'busy', text: 'no' },
     { type: 'services', id: 0, running, value: ['a'] },
-    { type: 'catalog', id: 0, roomBytes: id, value: [{ name: 'a', isExact, methods: ['b'] }] },
+    { type: 'catalog', id: 0, roomBytes: id, value: [{ name: 'a', methods: ['b'] }] },
   ])
 
   const frames = encodeCallMessage(message)

@@ -125,7 +125,6 @@ function drawTabCommand(random: Random): JsonLine {
     args: [drawData(random)],
     options,
     isForAll: random.once(4),
-    isExact,
   }
 
   const step = random.pick(['taken', 'cancel', 'result', 'stream', 'value', 'end', 'error'])
@@ -142,8 +141,8 @@ function drawTabCommand(random: Random): JsonLine {
     { [random.pick(['nextOf', 'cancelCall'])]: id },
     { serve: { name: 'lamp', methods: { set: { oneAtATime: random.once(2) } }, isExact } },
     { withdraw: 'lamp' },
-    { call: { step: 'call', id, data: pack(mistyped(random, call), isExact) } },
-    { call: { step, id, data: pack(drawData(random), isExact) } },
+    { call: { step: 'call', id, data: pack(mistyped(random, call)) } },
+    { call: { step, id, data: pack(drawData(random)) } },
   ])
 }
 

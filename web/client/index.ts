@@ -16,18 +16,8 @@ import type {
   ContextStore,
   ServeOptions,
 } from '../../src/libraries/services/handlers.ts'
-import type {
-  GivenService,
-  Handlers,
-  HandlersOfGiven,
-  Implementation,
-  Serving,
-} from '../../src/libraries/services/serve.ts'
-import type {
-  AnyService,
-  Service,
-  ServiceDefinition,
-} from '../../src/libraries/services/service.ts'
+import type { Implementation, Serving } from '../../src/libraries/services/serve.ts'
+import type { AnyService, ServiceDefinition } from '../../src/libraries/services/service.ts'
 import { READ_ONLY } from '../shared/tab-protocol.ts'
 import { BrowserLyre, type JoinedTab, type JoinOptions, warnInTab } from './browser-lyre.ts'
 import { trackHotUpdates } from './hot-reload.ts'
@@ -42,7 +32,7 @@ export { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 export { collect, type SettledReply } from '../../src/libraries/services/collect.ts'
 export { CallError } from '../../src/libraries/services/errors.ts'
 export { methodOf } from '../../src/libraries/services/remote-proxy.ts'
-export { defineService, inferService, service } from '../../src/libraries/services/service.ts'
+export { defineService, inferService } from '../../src/libraries/services/service.ts'
 export type { TypedValue, TypedValueEvent } from '../../src/node/additions/typed-values.ts'
 export { type LyreEvent, text } from '../../src/node/reporting/events.ts'
 export type {
@@ -118,31 +108,6 @@ export function serve<Methods extends object, Called extends object = Methods>(
   lyre: JoinedTab,
   service: ServiceDefinition<Called, Methods>,
   handlers: Implementation<Methods>,
-  options?: ServeOptions,
-): Serving
-/**
- * Serves a result of service().
- * @deprecated Use defineService() and callContext().
- */
-export function serve<Methods extends object>(
-  lyre: JoinedTab,
-  service: Service<Methods>,
-  handlers: Handlers<Methods>,
-  options?: ServeOptions,
-): Serving
-// TypeScript 7 reports only the error of the last overload, so this one fits both kinds of service.
-// `Parameters<typeof serve<Methods>>` sees it too, and has to give the types for service().
-/** Serves a result of either function. */
-export function serve<Methods extends object, Given = unknown>(
-  lyre: JoinedTab,
-  service: GivenService<Methods, Given>,
-  handlers: HandlersOfGiven<Methods, Given>,
-  options?: ServeOptions,
-): Serving
-export function serve(
-  lyre: JoinedTab,
-  service: AnyService,
-  handlers: object,
   options: ServeOptions = {},
 ): Serving {
   if (lyre.isReadOnly) throw new UsageError(READ_ONLY)
@@ -160,7 +125,7 @@ export function callContext(): CallContext {
   const context = contexts.getStore()
   if (context !== undefined) return context
   throw new UsageError(
-    'in a tab, callContext() works only in a handler of defineService(), before its first await',
+    'in a tab, callContext() works only in a handler of a service, before its first await',
   )
 }
 

@@ -2,7 +2,7 @@
 
 import * as tab from './index.ts'
 
-export { defineService, inferService, methodOf, service } from './index.ts'
+export { defineService, inferService, methodOf } from './index.ts'
 
 export let all = tab.all
 export let CallError = tab.CallError

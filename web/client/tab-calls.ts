@@ -16,7 +16,6 @@ import {
   isStream,
   methodsOf,
   type ServedService,
-  within,
 } from '../../src/libraries/services/handlers.ts'
 import { type CallTarget, createRemote } from '../../src/libraries/services/remote-proxy.ts'
 import type { Serving } from '../../src/libraries/services/serve.ts'
@@ -55,7 +54,7 @@ export class TabCalls {
 
   remote(service: AnyService, { signal, ...options }: UseOptions, isForAll: boolean): object {
     return createRemote(service, { ...options, signal }, (target, args, site) => {
-      const { method, options: rules, isExact } = target
+      const { method, options: rules } = target
       const endAt = performance.now() + target.timeoutMs
       const check = (part: 'arguments' | 'result', value: unknown, hasTime = false): unknown =>
         withDeadline(validate(rules[part], value, part), {
@@ -67,7 +66,7 @@ export class TabCalls {
       const prepare = async (): Promise<BridgedCall> => {
         await this.#callQueues.take(`to ${service.name}`, () => check('arguments', args))
         const { idempotent } = rules
-        const call = { service: service.name, method, args, options, isForAll, idempotent, isExact }
+        const call = { service: service.name, method, args, options, isForAll, idempotent }
         const timeoutAt = (await this.#serverNow()) + endAt - performance.now()
         return Number.isFinite(endAt) ? { ...call, timeoutAt } : call
       }
@@ -123,12 +122,13 @@ export class TabCalls {
 
   #announce(served: ServedService): void {
     const { service } = served
-    const { name, isExact } = service
+    const { name } = service
     const methods = methodsOf(served).map((method) => [
       method,
       { oneAtATime: optionsOf(service, method).oneAtATime },
     ])
-    void this.#request({ serve: { name, methods: Object.fromEntries(methods), isExact } })
+    // Without `isExact`, some servers would send the arguments as plain JSON.
+    void this.#request({ serve: { name, methods: Object.fromEntries(methods), isExact: true } })
     for (const method in service.methods) {
       void this.#describe({ service: name, name: method }, optionsOf(service, method).arguments)
     }
@@ -218,7 +218,7 @@ function inContext(
   const iterator = new HandlerStream(values)
   return {
     [Symbol.asyncIterator]: () => ({
-      next: () => within(served, context, () => iterator.next()),
+      next: () => served.contexts.run(context, () => iterator.next()),
       return: () => iterator.return(),
     }),
   }

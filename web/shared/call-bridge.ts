@@ -37,8 +37,6 @@ export interface BridgedCall {
   readonly timeoutAt?: number | undefined
   readonly isForAll?: boolean
   readonly idempotent?: boolean | undefined
-  /** Whether its service is one of defineService(). */
-  readonly isExact?: boolean | undefined
 }
 
 /** Options of a call that stay at the caller's end. */
@@ -101,7 +99,8 @@ export class CallBridge {
     const begin = async (): Promise<void> => {
       const call = await prepare()
       signal?.throwIfAborted()
-      if (this.#outgoing.has(id)) this.#send('call', id, call, call.isExact)
+      // Without `isExact`, the other end may answer in plain JSON.
+      if (this.#outgoing.has(id)) this.#send('call', id, { ...call, isExact: true })
     }
 
     const taken = (): void => {
@@ -188,7 +187,7 @@ export class CallBridge {
       end = resolve
     })
     const send = (step: CallStep['step'], value?: unknown): void => {
-      if (!signal.aborted) this.#send(step, id, value, step !== 'error' && call?.isExact === true)
+      if (!signal.aborted) this.#send(step, id, value)
     }
 
     signal.addEventListener('abort', () => this.#incoming.delete(id) && wake())
@@ -227,9 +226,9 @@ export class CallBridge {
     }
   }
 
-  #send(step: CallStep['step'], id: number, value?: unknown, isExact = false): void {
+  #send(step: CallStep['step'], id: number, value?: unknown): void {
     const frames: string[] = []
-    const data = pack(value, isExact, frames)
+    const data = pack(value, frames)
     this.#handlers.send({ step, id, data, ...(frames.length > 0 && { frames }) })
   }
 }

@@ -1,7 +1,6 @@
 // Bytes and errors as JSON, in browsers and in Node.js.
 
 import { fromBase64, toBase64 } from '../../protocol/base/base64.ts'
-import { toPlainData } from '../../protocol/base/plain-data.ts'
 import { fromExactData, toExactData } from '../../protocol/base/tagged-json.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
@@ -47,17 +46,16 @@ export function bytesIn(value: unknown, key: string): unknown {
  *   instead.
  * @throws TypeError if the value cannot be serialized.
  */
-export function pack(value: unknown, isExact = false, frames?: string[]): string {
+export function pack(value: unknown, frames?: string[]): string {
   let count = 0
   const place = (bytes: Uint8Array): string | number => {
     count += bytes.length
     return frames && count > INLINE_BYTES_MAX ? frames.push(toBase64(bytes)) - 1 : toBase64(bytes)
   }
-  if (isExact) return JSON.stringify({ exact: toExactData(value, place).tree })
-  return JSON.stringify({ value: toPlainData(value, (bytes) => ({ '~bytes': place(bytes) })) })
+  return JSON.stringify({ exact: toExactData(value, place) })
 }
 
-/** Decodes a result of pack(). */
+/** Decodes a result of pack(), or plain JSON, in which the other end may send its errors. */
 export function unpack(text: string, frames: readonly string[] = []): unknown {
   const frameAt = (index: unknown): string | undefined =>
     typeof index === 'number' ? frames[index] : undefined

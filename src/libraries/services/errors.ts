@@ -7,7 +7,6 @@ import {
   describeAbsence,
   LyreError,
   TimeoutError,
-  UsageError,
   withoutOwnSecrets,
   withSite,
 } from '../kit.ts'
@@ -49,7 +48,7 @@ export class CallError extends LyreError {
 
 /** The call that has failed, and where the program made it. */
 export interface CallOrigin {
-  readonly request: Pick<CallRequest, 'service' | 'method' | 'isExact'>
+  readonly request: Pick<CallRequest, 'service' | 'method'>
   readonly peer: Peer | undefined
   readonly site: CallSite
 }
@@ -59,14 +58,12 @@ export interface CallOrigin {
  * unless that already names them.
  */
 export function withOrigin(error: Error, { request, peer, site }: CallOrigin): Error {
-  const { service, method, isExact } = request
+  const { service, method } = request
   const what = `${service}.${method}`
   const where = peer === undefined ? '' : ` at ${peer.name}`
   const isNamed = error.message.includes(what) && error.message.includes(peer?.name ?? '')
-  const title = isNamed ? error.message : `${what} failed${where}: ${error.message}`
-  // Programs that use service() may compare the message with that of the handler.
-  const message = isExact ? title : error.message
-  return withSite(Object.assign(error, { service, method, peer, message }), site, title)
+  const message = isNamed ? error.message : `${what} failed${where}: ${error.message}`
+  return withSite(Object.assign(error, { service, method, peer, message }), site)
 }
 
 /** What the node knows when a call fails. */
@@ -155,12 +152,10 @@ export function slowValidator(
 /** Why arguments or a result were not sent: "the result of lamp.set cannot be sent: ...". */
 export function whyNotSent(
   part: 'arguments' | 'result',
-  { service, method, isExact }: CallOrigin['request'],
+  { service, method }: CallOrigin['request'],
   error: unknown,
 ): string {
-  const noJson = part === 'result' ? 'is no JSON data' : 'are no JSON data'
-  const problem = isExact || error instanceof UsageError ? 'cannot be sent' : noJson
-  return `the ${part} of ${service}.${method} ${problem}: ${describeError(error).text}`
+  return `the ${part} of ${service}.${method} cannot be sent: ${describeError(error).text}`
 }
 
 /** Ends the message about refused arguments, if the program has passed a signal among them. */

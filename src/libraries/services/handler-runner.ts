@@ -15,7 +15,6 @@ import {
   invoke,
   isStream,
   type ServedService,
-  within,
 } from './handlers.ts'
 import { withoutStripped } from './result-filter.ts'
 import { optionsOf, validate } from './service.ts'
@@ -93,8 +92,6 @@ export class Runner {
    * handler never returns.
    */
   readonly #runs = new WeakMap<IncomingCall, Run>()
-  /** The call whose handler is on the stack. Handlers of service() have no stored context. */
-  #invoked: IncomingCall | undefined
   #contexts: ContextStore | undefined
 
   /** @param changed called when the callee may have a call to start, or a new timeout. */
@@ -110,7 +107,7 @@ export class Runner {
 
   /** The call of the handler whose code runs now, if that is known. */
   currentCall(): IncomingCall | undefined {
-    return this.#invoked ?? HandlerContext.callOf(this.#contexts?.getStore())
+    return HandlerContext.callOf(this.#contexts?.getStore())
   }
 
   abort(call: IncomingCall): void {
@@ -188,7 +185,6 @@ export class Runner {
   #invoke(run: Run, args: unknown): void {
     const { call, served, context } = run
     call.isHeld = false
-    this.#invoked = call
     this.#contexts = served.contexts
     try {
       const result = call.isAborted ? undefined : invoke(served, call.method, { args, context })
@@ -201,7 +197,6 @@ export class Runner {
     } catch (error) {
       this.#fail(run, error)
     }
-    this.#invoked = undefined
   }
 
   #answer(run: Run, value: unknown): void {
@@ -220,15 +215,15 @@ export class Runner {
 
   #stripped({ call, served }: Run, value: unknown): unknown {
     const { result } = optionsOf(served.service, call.method)
-    return result === undefined ? value : withoutStripped(result, value, call.isExact)
+    return result === undefined ? value : withoutStripped(result, value)
   }
 
   async #stream(run: Run, values: AsyncIterable<unknown>): Promise<Outcome> {
     const { call, served, context } = run
     this.#callee.openStream(call)
-    const iterator = within(served, context, () => new HandlerStream(values))
+    const iterator = served.contexts.run(context, () => new HandlerStream(values))
     const next = (): Promise<IteratorResult<unknown>> => iterator.next()
-    const leave = (): Promise<unknown> => within(served, context, () => iterator.return())
+    const leave = (): Promise<unknown> => served.contexts.run(context, () => iterator.return())
     // Iterators that wait for something, such as lyre.events(), have to end at once.
     context.signal.addEventListener('abort', leave)
     let outcome: Outcome | undefined
@@ -236,7 +231,7 @@ export class Runner {
       if (!call.hasCredit || this.#isCongested(call) || this.#pacer.isFull(call.uuid))
         await this.#waitForReader(run)
       else {
-        const { done, value } = await within(served, context, next)
+        const { done, value } = await served.contexts.run(context, next)
         if (done) return { type: 'end' }
         let sent = this.#stripped(run, value)
         if (isPromise(sent)) sent = await sent

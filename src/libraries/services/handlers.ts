@@ -2,7 +2,7 @@
 
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { UsageError } from '../kit.ts'
-import { CallError, noMethod } from './errors.ts'
+import { noMethod } from './errors.ts'
 import type { AnyService } from './service.ts'
 import { checkService } from './service.ts'
 
@@ -103,43 +103,7 @@ export function invoke(
   const { service, handlers } = served
   const handler = handlerOf(handlers, method)
   if (handler === undefined) throw noMethod(service.name, method)
-  const given = args as unknown[]
-  if (service.isExact) return within(served, context, () => handler.apply(handlers, given))
-  return handler.apply(handlers, argumentsFor(handler.length, given, context))
-}
-
-/**
- * Runs handler code so that callContext() works inside it. Skipped for service() definitions, so
- * that they avoid the overhead.
- */
-export function within<Result>(
-  { service, contexts }: ServedService,
-  context: CallContext,
-  act: () => Result,
-): Result {
-  return service.isExact ? contexts.run(context, act) : act()
-}
-
-/**
- * Builds the arguments for a service() handler. The context goes into its last parameter, unless
- * the caller has filled all parameters.
- * @throws CallError if an argument from the peer could be mistaken for the context.
- */
-function argumentsFor(parameterCount: number, args: unknown[], context: CallContext): unknown[] {
-  const contextAt = Math.max(0, parameterCount - 1)
-  if (args.length < parameterCount) {
-    return [...args, ...new Array(contextAt - args.length).fill(undefined), context]
-  }
-  for (const argument of args.slice(contextAt)) {
-    if (typeof argument !== 'object' || argument === null || !Object.hasOwn(argument, 'peer')) {
-      continue
-    }
-    throw new CallError(
-      'arguments',
-      'an argument with the key peer looks like the context: use defineService(), or give the handler one more parameter for the context',
-    )
-  }
-  return args
+  return served.contexts.run(context, () => handler.apply(handlers, args as unknown[]))
 }
 
 /** Whether a handler has returned a stream. */

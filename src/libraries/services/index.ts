@@ -13,15 +13,8 @@ import {
 } from '../kit.ts'
 import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
 import { isEmitter } from './handlers.ts'
-import {
-  type GivenService,
-  type Handlers,
-  type HandlersOfGiven,
-  type Implementation,
-  type Serving,
-  startServing,
-} from './serve.ts'
-import type { AnyService, Service, ServiceDefinition } from './service.ts'
+import { type Implementation, type Serving, startServing } from './serve.ts'
+import type { ServiceDefinition } from './service.ts'
 
 export type {
   Description,
@@ -57,14 +50,12 @@ export type {
   ValidatorOf,
 } from './method-types.ts'
 export { methodOf, type RemoteMethod } from './remote-proxy.ts'
-export type { Handler, Handlers, Implementation, Served, Serving } from './serve.ts'
+export type { Implementation, Served, Serving } from './serve.ts'
 export {
   type AnyService,
   defineService,
   inferService,
-  type Service,
   type ServiceDefinition,
-  service,
 } from './service.ts'
 
 const contexts: ContextStore = createAsyncStore<CallContext>()
@@ -79,31 +70,6 @@ export function serve<Methods extends object, Called extends object = Methods>(
   lyre: Lyre,
   service: ServiceDefinition<Called, Methods>,
   handlers: Implementation<Methods>,
-  options?: ServeOptions,
-): Serving
-/**
- * Serves a result of service().
- * @deprecated Use defineService() and callContext().
- */
-export function serve<Methods extends object>(
-  lyre: Lyre,
-  service: Service<Methods>,
-  handlers: Handlers<Methods>,
-  options?: ServeOptions,
-): Serving
-// TypeScript 7 reports only the error of the last overload, so this one fits both kinds of service.
-// `Parameters<typeof serve<Methods>>` sees it too, and has to give the types for service().
-/** Serves a result of either function. */
-export function serve<Methods extends object, Given = unknown>(
-  lyre: Lyre,
-  service: GivenService<Methods, Given>,
-  handlers: HandlersOfGiven<Methods, Given>,
-  options?: ServeOptions,
-): Serving
-export function serve(
-  lyre: Lyre,
-  service: AnyService,
-  handlers: object,
   options: ServeOptions = {},
 ): Serving {
   warnOfUnknownOptions(lyre, 'serve()', options, { onError: true })
@@ -117,12 +83,12 @@ export function serve(
 }
 
 /**
- * The caller and the signal of the call that is being handled. It works anywhere in a handler of
- * defineService(), also after an `await` and in the functions that the handler calls.
- * @throws UsageError outside of such a handler.
+ * The caller and the signal of the call that is being handled. It works anywhere in a handler,
+ * also after an `await` and in the functions that the handler calls.
+ * @throws UsageError outside of a handler.
  */
 export function callContext(): CallContext {
   const context = contexts.getStore()
   if (context !== undefined) return context
-  throw new UsageError('callContext() works only in a handler of a service of defineService()')
+  throw new UsageError('callContext() works only in a handler of a service')
 }

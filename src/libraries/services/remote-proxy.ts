@@ -80,7 +80,7 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
     if (!fits(method, NAME_BYTES_MAX)) throw new UsageError('the name of a method is too long')
     const options = optionsOf(service, method)
     const { idempotent: isIdempotent = false } = options
-    const request = { service: service.name, method, isIdempotent, isExact: service.isExact }
+    const request = { service: service.name, method, isIdempotent }
     const target: CallTarget = { ...request, uuid, name, timeoutMs, findMs, options, signal }
     const describeCall = (): string => `the call ${service.name}.${method}()`
     const call = (...args: readonly unknown[]): unknown => {

@@ -17,9 +17,9 @@ type Search = Generator<unknown, unknown, SchemaResult<unknown>>
  * @throws CallError if `value` is invalid, because the validator then does not reveal which fields
  *   it strips.
  */
-export function withoutStripped(schema: StandardSchema, value: unknown, isExact: boolean): unknown {
+export function withoutStripped(schema: StandardSchema, value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
-  const search = searchIn(value, isExact)
+  const search = searchIn(value)
   const go = (result?: SchemaResult<unknown>): unknown => {
     const step = search.next(result as SchemaResult<unknown>)
     if (step.done) return step.value
@@ -29,10 +29,10 @@ export function withoutStripped(schema: StandardSchema, value: unknown, isExact:
   return go()
 }
 
-function* searchIn(given: object, isExact: boolean): Search {
+function* searchIn(given: object): Search {
   // Some validators delete fields in place, or fill in defaults.
   const asGiven = yield without(given, [])
-  const value = asGiven.issues ? asReceived(given, isExact) : given
+  const value = asGiven.issues ? asReceived(given) : given
   const first = asGiven.issues ? yield without(value, []) : asGiven
   if (first.issues) throw new CallError('result', formatIssues(first.issues, 'result'))
   const paths = new Map(missingPaths(value, first.value, []).map((path) => [textOf(path), path]))
@@ -51,9 +51,9 @@ function* searchIn(given: object, isExact: boolean): Search {
  * Encodes and decodes a result, to get the value that the caller will validate, for example after
  * `toJSON()`.
  */
-function asReceived(value: object, isExact: boolean): unknown {
+function asReceived(value: object): unknown {
   try {
-    const message = decodeCallMessage(encodeCallMessage({ type: 'value', id: 0, value, isExact }))
+    const message = decodeCallMessage(encodeCallMessage({ type: 'value', id: 0, value }))
     return message?.type === 'value' ? message.value : value
   } catch {
     // Return the value unchanged: if it cannot be encoded, sending it will fail anyway.

@@ -13,8 +13,8 @@ import {
 } from '../kit.ts'
 import { hubOf } from './call-hub.ts'
 import { describeMethods } from './description.ts'
-import { type CallContext, checkServed, methodsOf, type ServedService } from './handlers.ts'
-import { optionsOf, type Service, type ServiceDefinition } from './service.ts'
+import { checkServed, methodsOf, type ServedService } from './handlers.ts'
+import { optionsOf } from './service.ts'
 
 /** What a handler may return: also a promise, if the method of the interface returns none. */
 export type Served<Result> = [Result] extends [AsyncIterable<infer Value>]
@@ -32,43 +32,6 @@ export type Implementation<Methods> = {
     ? (...args: Args) => Served<Result>
     : never
 }
-
-/**
- * The handler of one method of service(). It gets the arguments, and after them the context. A
- * method with a variable number of arguments gets no context, and one with optional arguments
- * cannot be served: let it take an object.
- * @deprecated Use defineService() and Implementation.
- */
-export type Handler<Method> = Method extends (...args: infer Args) => infer Result
-  ? number extends Args['length']
-    ? (...args: Args) => Served<Result>
-    : [Args['length']] extends [Required<Args>['length']]
-      ? (...args: [...Args, context: CallContext]) => Served<Result>
-      : 'a method of a service has no optional arguments: let it take an object'
-  : never
-
-/**
- * An object with a handler for each method of service().
- * @deprecated Use defineService() and Implementation.
- */
-export type Handlers<Methods> = { readonly [Name in keyof Methods]: Handler<Methods[Name]> }
-
-/** The service that serve() has got. If the compiler has inferred none, a result of service(). */
-export type GivenService<Methods extends object, Given> = unknown extends Given
-  ? Service<Methods>
-  : // biome-ignore lint/suspicious/noExplicitAny: any service has to fit, whatever its methods are.
-    Given extends ServiceDefinition<any, any> | Service<any>
-    ? Given
-    : ServiceDefinition<object>
-
-/** The handlers that fit a `GivenService`. */
-export type HandlersOfGiven<Methods extends object, Given> =
-  // biome-ignore lint/suspicious/noExplicitAny: the types of the callers do not matter here.
-  Given extends ServiceDefinition<any, infer Implemented>
-    ? Implementation<Implemented>
-    : Given extends Service<infer Handled>
-      ? Handlers<Handled>
-      : Handlers<Methods>
 
 /** A service that this node serves. */
 export interface Serving extends Closable {
@@ -103,7 +66,7 @@ export function startServing(lyre: Lyre, served: ServedService): Serving {
     const names = Object.fromEntries(methods.map((method) => [method, true]))
     warnOfUnknownOptions(lyre, `the service ${name}`, service.methods, names)
   }
-  hub.serve({ name, isExact: service.isExact === true, methods }, new Set(single))
+  hub.serve({ name, methods }, new Set(single))
   services.set(name, served)
   noteOffer('service', name)
 

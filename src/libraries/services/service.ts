@@ -21,40 +21,25 @@ import type {
   ServiceSchemas,
 } from './method-types.ts'
 
-/** What both kinds of definition have. */
-interface Definition<Methods extends object> {
-  readonly name: string
-  readonly methods: { readonly [Name in keyof Methods]?: MethodOptions }
-  /** Only for the compiler. */
-  readonly '~methods'?: Methods
-}
-
 /**
  * A service: its name, and an interface with its methods. Create it with defineService() or
  * inferService().
  * @typeParam Served the methods as their handlers see them. They differ from those of callers if a
  *   validator transforms its value.
  */
-export interface ServiceDefinition<Methods extends object, Served extends object = Methods>
-  extends Definition<Methods> {
+export interface ServiceDefinition<Methods extends object, Served extends object = Methods> {
+  readonly name: string
+  readonly methods: { readonly [Name in keyof Methods]?: MethodOptions }
+  /** Only for the compiler. */
+  readonly '~methods'?: Methods
   /** Only for the compiler. */
   readonly '~served'?: Served
-  /** Handlers get exactly the arguments of their callers, and data keeps its types beyond JSON. */
-  readonly isExact: true
 }
 
-/**
- * A result of service().
- * @deprecated Use ServiceDefinition.
- */
-export interface Service<Methods extends object> extends Definition<Methods> {
-  readonly isExact?: false | undefined
-}
-
-/** A result of defineService(), inferService() or service(). */
+/** A result of defineService() or inferService(). */
 export type AnyService<Methods extends object = object> =
   // biome-ignore lint/suspicious/noExplicitAny: callers do not depend on the types of handlers.
-  ServiceDefinition<Methods, any> | Service<Methods>
+  ServiceDefinition<Methods, any>
 
 /**
  * Defines a service: `defineService<Lamp>('lamp', { set: { idempotent: true } })`.
@@ -66,7 +51,7 @@ export function defineService<Methods extends object>(
   name: string,
   methods: { readonly [Name in keyof Methods]?: OptionsOfMethod<Methods[Name]> } = {},
 ): ServiceDefinition<Methods> {
-  return { ...define<Methods>(name, methods, METHOD_OPTIONS), isExact: true }
+  return define(name, methods, METHOD_OPTIONS)
 }
 
 /**
@@ -84,28 +69,14 @@ export function inferService<Schemas extends ServiceSchemas<Schemas>>(
       'inferService() takes a name, and an object with the options of each method',
     )
   }
-  return { ...define<CalledMethods<Schemas>>(name, methods, INFERRED_OPTIONS), isExact: true }
+  return define(name, methods, INFERRED_OPTIONS)
 }
 
-/**
- * Defines a service whose handlers get their context after the arguments, and whose data is JSON
- * and bytes.
- * @deprecated Use defineService() and callContext(). Here, a handler gets the context in place of
- *   an argument that its caller left out.
- * @throws UsageError if the name is wrong.
- */
-export function service<Methods extends object>(
-  name: string,
-  methods: { readonly [Name in keyof Methods]?: MethodOptions } = {},
-): Service<Methods> {
-  return define(name, methods, METHOD_OPTIONS)
-}
-
-function define<Methods extends object>(
+function define<Methods extends object, Served extends object>(
   name: string,
   methods: object,
   known: typeof METHOD_OPTIONS,
-): Definition<Methods> {
+): ServiceDefinition<Methods, Served> {
   if (typeof name !== 'string' || name === '' || !fits(name, NAME_BYTES_MAX)) {
     throw new UsageError(
       `the name of a service is a string of 1 to ${NAME_BYTES_MAX} bytes of UTF-8`,
@@ -115,7 +86,7 @@ function define<Methods extends object>(
   for (const [method, options] of entries) {
     warnOfUnknownOptions(undefined, `the method ${name}.${method}`, options, known)
   }
-  return { name, methods: Object.fromEntries(entries) as Definition<Methods>['methods'] }
+  return { name, methods: Object.fromEntries(entries) as ServiceDefinition<Methods>['methods'] }
 }
 
 /** The options of methods by their names, also those of a Map, of getters and of prototypes. */

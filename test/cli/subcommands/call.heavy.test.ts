@@ -3,7 +3,7 @@
 import t from 'tap'
 import { z } from 'zod'
 import type { Lyre } from '../../../src/index.ts'
-import { defineService, serve, service } from '../../../src/libraries/services/index.ts'
+import { defineService, serve } from '../../../src/libraries/services/index.ts'
 import { lyre } from '../../support/command.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
@@ -23,7 +23,7 @@ t.test('services lists them, and call calls them', async (t) => {
   t.match(none, { code: 0, text: '', errors: /none of 2 peers serves anything/ })
 
   for (const node of [ada, bob]) {
-    serve(node, service<Lamp>('desk.lamp'), {
+    serve(node, defineService<Lamp>('desk.lamp'), {
       set: (on, name) => ({ on, name, by: node.name }),
       async *level() {
         yield* [1, 2]
@@ -76,7 +76,7 @@ t.test('services lists them, and call calls them', async (t) => {
 
 t.test('call warns of almost JSON, and reads arguments from a file', async (t) => {
   const { simulation, nodes } = await startNodes(t, { name: 'ada' })
-  serve(nodes[0], service('echo'), { all: (...args) => args })
+  serve(nodes[0], defineService('echo'), { all: (...args) => args })
   const call = (args, input = '') => lyre(['call', 'echo.all', ...args], { simulation, input })
   t.match(await call(['1', '{copies:2}']), {
     code: 0,

@@ -5,14 +5,10 @@ import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import t from 'tap'
 import { utf8 } from '../../../protocol/base/bytes.ts'
-import {
-  decodeCallMessage,
-  encodeCallMessage,
-  encodeCallValue,
-} from '../../../protocol/services/calls.ts'
+import { decodeCallMessage, encodeCallMessage } from '../../../protocol/services/calls.ts'
 import { holds } from '../../support/holds.ts'
 
-const encode = (value) => encodeCallMessage({ type: 'value', id: 1, value, isExact: true })
+const encode = (value) => encodeCallMessage({ type: 'value', id: 1, value })
 const travel = (value) => decodeCallMessage(encode(value)).value
 const decode = (json, ...frames) =>
   decodeCallMessage([Uint8Array.of(8, 0, 0, 0, 0, 0, 0, 0, 1, 1, ...utf8(json)), ...frames])
@@ -94,13 +90,6 @@ t.test('what cannot travel is named, with its place', async (t) => {
   }
 })
 
-t.test('the first thing that plain JSON cannot hold is known (calls.md 5.1)', async (t) => {
-  const beyondJson = (value) => encodeCallValue(value, true).beyondJson
-  t.equal(beyondJson([1, { a: undefined, b: Buffer.of(1), c: -0 }]), undefined)
-  t.equal(beyondJson([1, { at: new Date(0) }, undefined]), 'a Date at [1].at')
-  t.equal(beyondJson([undefined]), 'undefined at [0]')
-})
-
 t.test('wrong tags make a message unreadable (calls.md 5.2)', async (t) => {
   const bytes = new Uint8Array(3)
   t.same(decode('{"~Uint8Array":0}', bytes).value, bytes)
@@ -136,5 +125,4 @@ t.test('the toJSON() of a program counts for any type, in both forms', async (t)
   const proxy = new Proxy({}, { get: (_, key) => tagged[key] })
   const values = [hiding(Date, 0), hiding(Uint8Array, 2), hiding(Map), tagged, proxy]
   t.same(travel(values), new Array(5).fill('hidden'))
-  t.equal(encodeCallValue(values, false).text, JSON.stringify(new Array(5).fill('hidden')))
 })

@@ -34,8 +34,8 @@ class TestCaller {
     { uuid: ADA, firstId: 1 },
     {
       send: (uuid, content) => {
-        const { type, id, isExact } = decodeCallMessage(content) as CallerMessage
-        this.sent.push(`${isExact ? 'exact ' : ''}${type} ${id} to ${nameOf(uuid)}`)
+        const { type, id } = decodeCallMessage(content) as CallerMessage
+        this.sent.push(`${type} ${id} to ${nameOf(uuid)}`)
         return true
       },
       check: (content) => {
@@ -304,7 +304,7 @@ t.test('each call gets an answer (calls.md 3.2)', async (t) => {
   const bob = new TestCallee()
   for (const id of [1, 2, 3]) bob.hear(id)
   const [one, two, three] = bob.start()
-  t.throws(() => bob.end(one, { type: 'result', value: 1n }), TypeError)
+  t.throws(() => bob.end(one, { type: 'result', value: Symbol() }), TypeError)
   bob.end(one, { type: 'error', code: 'hot', text: 'too hot' })
   bob.end(two)
   bob.callee.openStream(three as IncomingCall)
@@ -455,21 +455,15 @@ t.test('a first burst waits for servers that may announce themselves (calls.md 2
   t.same(ada.take(), ['call 3 to eve'])
 })
 
-t.test('exact calls go only to callees that announce them (calls.md 3.7 and 5.1)', async (t) => {
-  const ada = new TestCaller()
-  const exact = { ...REQUEST, isExact: true }
-  const date = { args: [new Date(0)] }
-  ada.call(exact, date)
-  ada.call(exact, { args: [new Uint8Array(6_000)] })
-  t.same(ada.ended, [])
-  ada.serve(BOB)
-  t.same([ada.ended, ada.take()], [['refusal'], ['call 2 to bob']])
-  ada.catalogs.set(EVE, { roomBytes: 0, services: new Map([['lamp', { isExact: true }]]) })
-  ada.serve(EVE, 50)
-  ada.call(exact, date)
-  t.same(ada.take(), ['exact call 3 to eve'], 'although bob has less to do')
-  ada.call(exact, { args: [new Float32Array(5_000)] })
-  t.same([ada.ended, ada.take()], [['refusal'], []], 'it waits for room there')
+t.test('a large call waits for room at its callee (calls.md 2.6)', async (t) => {
+  const ada = new TestCaller(BOB)
+  const large = { args: [new Float32Array(5_000)] }
+  ada.catalogs.set(BOB, { roomBytes: 0, services: new Map() })
+  ada.call(REQUEST, large)
+  ada.call(REQUEST, large)
+  t.same(ada.take(), ['call 1 to bob'])
+  ada.hear(BOB, result(1))
+  t.same(ada.take(), ['call 2 to bob'])
 })
 
 t.test('calls fail for which a callee has no memory (calls.md 3.5)', async (t) => {
@@ -610,9 +604,9 @@ t.test('a callee that stops cancels idempotent calls too (calls.md 3.13)', async
   t.match(bob.start(), wholeList([{ id: 1, isAborted: false }]))
 })
 
-t.test('an exact stream waits until its bytes are taken (calls.md 4.2)', async (t) => {
+t.test('a stream waits until its bytes are taken (calls.md 4.2)', async (t) => {
   const bob = new TestCallee()
-  const message = { type: 'call', id: 1, service: 'lamp', method: 'film', value: [], isExact: true }
+  const message = { type: 'call', id: 1, service: 'lamp', method: 'film', value: [] }
   bob.callee.handleMessage(BOB, message)
   const [call] = bob.start()
   bob.callee.openStream(call)
@@ -620,13 +614,6 @@ t.test('an exact stream waits until its bytes are taken (calls.md 4.2)', async (
   t.equal(call.credit, 61)
   bob.callee.handleMessage(BOB, { type: 'more', id: 1, count: 1 })
   t.ok(call.hasCredit)
-})
-
-t.test('an exact call fails if it exceeds a limit as plain JSON', async (t) => {
-  const ada = new TestCaller()
-  ada.call({ ...REQUEST, isExact: true }, { args: [Uint8Array.of(1), Uint8Array.of(2)] })
-  ada.serve(BOB)
-  t.same([ada.ended, ada.take()], [['refusal'], []])
 })
 
 t.test(

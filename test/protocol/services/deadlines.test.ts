@@ -11,17 +11,24 @@ const BOB = 'B'.repeat(32)
 const AHEAD_MS = 500_000
 const no = () => false
 
-function connect({ limitsOnlyStart = false, hasClock = true, memoryBytesMax = undefined } = {}) {
+function connect({ limitsOnlyStart = false, memoryBytesMax = undefined } = {}) {
   const up = []
   const down = []
   const into = (list) => (_, content) => list.push(decodeCallMessage(content)) > 0
   const caller = new Caller(
     { uuid: ADA, firstId: 1 },
-    { send: into(up), check: no, isCongested: no, isQuiet: no, isNamed: no },
+    {
+      send: into(up),
+      check: no,
+      isCongested: no,
+      isQuiet: no,
+      isNamed: no,
+      catalogOf: () => undefined,
+    },
   )
   const callee = new Callee({ send: into(down), abort: no, resume: no }, memoryBytesMax)
   callee.serve('door', new Set(['move']))
-  if (hasClock) caller.handleClock(BOB, AHEAD_MS, 0)
+  caller.handleClock(BOB, AHEAD_MS, 0)
   caller.handleServices(BOB, { services: ['door'], running: 0 }, 0)
 
   const call = (method, now, timeoutMs = 2_000, isHeld = false) => {
@@ -85,7 +92,7 @@ t.test('a callee tells its time when it is asked (calls.md 7.6)', async (t) => {
 })
 
 t.test(
-  'a callee that stops also refuses in the words of earlier Lyres (calls.md 8.1, calls.md 8.2)',
+  'a callee that stops lists the calls that have started, and starts no others (calls.md 8.1, calls.md 8.2)',
   async (t) => {
     const { callee, down, call, deliver, answer } = connect()
     const calls = [call('move', 0), call('move', 0)]
@@ -96,7 +103,6 @@ t.test(
       down,
       wholeList([
         { type: 'stopping', value: wholeList([1]) },
-        { type: 'refusal', id: 2 },
         { type: 'refusal', id: 3 },
       ]),
     )
@@ -185,13 +191,6 @@ t.test('a limit on the start ends only a call that has not started (calls.md 7.5
   t.same(deliver(60_000), [])
   answer(60_001)
   t.ok(queued.aborted)
-})
-
-t.test('a limit on the start cuts off no call at an earlier Lyre (calls.md 7.5)', async (t) => {
-  const { caller, call } = connect({ limitsOnlyStart: true, hasClock: false })
-  call('move', 0)
-  caller.handleTimeout(60_000)
-  t.equal(caller.openCount, 1)
 })
 
 t.test('a caller announces receipts, and sends one for each echo (calls.md 9.1)', async (t) => {

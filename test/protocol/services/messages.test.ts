@@ -12,6 +12,9 @@ import {
 import { holds } from '../../support/holds.ts'
 
 const utf8 = (text: string) => new TextEncoder().encode(text)
+/** The head of a message with the id 1, whose value is plain JSON. */
+const plainHead = (code: number, rest: string) =>
+  Uint8Array.of(code, 0, 0, 0, 0, 0, 0, 0, 1, ...utf8(rest))
 
 const id = fc.maxSafeNat()
 const running = fc.nat(0xffff)
@@ -64,8 +67,7 @@ function plain(value: unknown): unknown {
 }
 
 t.test('anything else is ignored (calls.md 1.1 and 1.2)', async (t) => {
-  const [head] = encodeCallMessage({ type: 'value', id: 1, value: [null, 1, {}] })
-  const given = head as Uint8Array
+  const given = plainHead(8, '[null,1,{}]')
   t.same(decodeCallMessage([given, utf8('[[0]]'), utf8('x')]), {
     type: 'value',
     id: 1,
@@ -104,8 +106,16 @@ t.test(
   },
 )
 
-t.test('what is no JSON data cannot be encoded', async (t) => {
-  for (const value of [() => {}, 1n, Symbol('x')]) {
+t.test('a call in plain JSON is read too (calls.md 5.1)', async (t) => {
+  const call = decodeCallMessage([plainHead(1, '\x04lamp\x03set[true]')])
+  t.strictSame(call, {
+    ...{ type: 'call', id: 1, service: 'lamp', method: 'set' },
+    ...{ value: [true], isIdempotent: false },
+  })
+})
+
+t.test('what is no data cannot be encoded', async (t) => {
+  for (const value of [() => {}, Symbol('x')]) {
     t.throws(() => encodeCallMessage({ type: 'value', id: 1, value }), TypeError)
   }
 })
@@ -115,32 +125,38 @@ t.test('a message is measured without being parsed (calls.md 1.3)', async (t) =>
     measureCallMessage(encodeCallMessage({ id: 7, running: 0x5b5b, ...message }))
   const call = { type: 'call', id: 7, service: '[[', method: '"', value: [[1, 2]] }
   t.same(measureCallMessage(encodeCallMessage(call)), {
-    ...{ type: 'call', id: 7, json: { bytes: 7, values: 3, depth: 2 } },
-    memoryBytes: 14 + 4 * (7 + 3 * 64),
+    ...{ type: 'call', id: 7, json: { bytes: 8, values: 3, depth: 2 } },
+    memoryBytes: 14 + 4 * (8 + 3 * 64),
   })
   const value = { a: new Uint8Array(1_000).fill(0x5b) }
   t.same(
-    measure({ type: 'result', value }).json,
+    measureCallMessage([plainHead(8, '{"a":null}'), utf8('[["a"]]'), value.a]).json,
     { bytes: 17, values: 6, depth: 2 },
     'with its paths',
   )
-  t.match(measure({ type: 'result', value, isExact: true }).json, { values: 8, depth: 2 })
+  t.match(measure({ type: 'result', value }).json, { values: 8, depth: 2 })
   t.equal(measure({ type: 'error', code: 'a', text: '[[[' }).json.bytes, 0)
   t.equal(measureCallMessage([Uint8Array.of(77, ...new Array(8).fill(0))]), undefined)
 })
 
 t.test('a catalog has only what the grammar names (calls.md 1.1)', async (t) => {
   const travel = (value) => {
-    const content = encodeCallMessage({ type: 'catalog', id: 0, roomBytes: 5, value })
+    const content = [plainHead(12, '\0'.repeat(8) + JSON.stringify(value))]
     t.equal(measureCallMessage(content).json.bytes, JSON.stringify(value).length)
     return decodeCallMessage(content)?.value
   }
   t.same(travel([{ name: 'lamp', isExact: true, methods: ['set'], more: 1 }, { name: 'fan' }]), [
-    { name: 'lamp', isExact: true, methods: ['set'] },
-    { name: 'fan', isExact: false, methods: null },
+    { name: 'lamp', methods: ['set'] },
+    { name: 'fan', methods: null },
   ])
   const many = [{ name: 'lamp', methods: new Array(1_025).fill('set') }]
   for (const wrong of [7, [null], [{ name: 1 }], many]) t.equal(travel(wrong), undefined)
+})
+
+t.test('a catalog says that each service takes exact data', async (t) => {
+  const value = [{ name: 'lamp', methods: null }]
+  const [head] = encodeCallMessage({ type: 'catalog', id: 0, roomBytes: 5, value })
+  t.match(new TextDecoder().decode(head), '[{"name":"lamp","isExact":true,"methods":null}]')
 })
 
 t.test('a toJSON() may encode another message meanwhile', async (t) => {

@@ -28,7 +28,7 @@ t.test(
   },
 )
 
-t.test('a string that means off turns on no option of a method of defineService()', async (t) => {
+t.test('a string that means off turns on no option of a method', async (t) => {
   const service = defineService('shop', { pay: { idempotent: 'false', oneAtATime: 'off' } })
   t.has(optionsOf(service, 'pay'), { idempotent: false, oneAtATime: false })
 })

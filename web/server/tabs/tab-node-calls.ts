@@ -8,7 +8,6 @@ import { hubOf } from '../../../src/libraries/services/call-hub.ts'
 import {
   type AnyService,
   all,
-  type CallContext,
   CallError,
   callContext,
   defineService,
@@ -17,7 +16,6 @@ import {
   type Serving,
   serve,
   servers,
-  service,
   use,
 } from '../../../src/libraries/services/index.ts'
 import { excessOf } from '../../../src/libraries/services/json-guard.ts'
@@ -28,11 +26,6 @@ import { TabDescription, type TabSchema } from './tab-description.ts'
 
 type AnyMethods = Record<string, (...args: readonly unknown[]) => unknown>
 
-/**
- * The parameter count that our handlers declare. service() passes the context only to a handler
- * with more parameters than arguments.
- */
-const PARAMETERS = 256
 /** The memory budget for a tab's open calls. New calls are refused once it is used up. */
 const MEMORY_BYTES_MAX = 33_554_432
 /**
@@ -122,43 +115,27 @@ export class TabNodeCalls {
     if (typeof method !== 'string' || !Array.isArray(args)) {
       throw new CallError('arguments', 'a call has the name of a method and an array of arguments')
     }
-    const define = call.isExact === true ? defineService : service
-    const definition = define<AnyMethods>(call.service, { [method]: { idempotent } })
+    const definition = defineService<AnyMethods>(call.service, { [method]: { idempotent } })
     const options = { ...call.options, signal }
     if (!call.isForAll) return methodOf(use(this.#lyre, definition, options), method)(...args)
     const replies = methodOf(all(this.#lyre, definition, options), method)(...args)
     return withPlainErrors(replies as AsyncIterable<Reply<unknown>>)
   }
 
-  #serve({ name, methods, isExact }: AnyService): void {
-    const forward = (method: string, args: unknown[], { peer, signal }: CallContext): unknown => {
-      const call: BridgedCall = { service: name, method, args, options: { peer }, isExact }
+  #serve({ name, methods }: AnyService): void {
+    const forward = (method: string, args: unknown[]): unknown => {
+      const { peer, signal } = callContext()
+      const call: BridgedCall = { service: name, method, args, options: { peer } }
       return this.#bridge.call(() => call, { signal })
     }
-
     const get = (_: object, method: string): unknown => {
-      if (isExact) return (...args: unknown[]) => forward(method, args, callContext())
-
-      const handler = (...given: unknown[]): unknown => {
-        const context = given.pop() as CallContext
-        if (!(context?.signal instanceof AbortSignal)) {
-          throw new CallError('arguments', 'too many arguments')
-        }
-        return forward(
-          method,
-          given.filter((argument) => argument !== undefined),
-          context,
-        )
-      }
-      return Object.defineProperty(handler, 'length', { value: PARAMETERS })
+      return (...args: unknown[]) => forward(method, args)
     }
 
     const handlers = new Proxy({}, { get })
     // The tab reports the errors of its handlers itself.
     const options = { onError: (): void => {} }
-    const serving = isExact
-      ? serve(this.#lyre, defineService<object>(name, methods), handlers, options)
-      : serve(this.#lyre, service<object>(name, methods), handlers, options)
+    const serving = serve(this.#lyre, defineService<object>(name, methods), handlers, options)
     this.#served.set(name, serving)
   }
 }

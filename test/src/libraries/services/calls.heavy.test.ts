@@ -5,11 +5,12 @@ import { decodeCallMessage, encodeCallMessage } from '../../../../protocol/servi
 import { type LinkSettings, type Lyre, Simulation } from '../../../../sim/index.ts'
 import {
   all,
+  callContext,
+  defineService,
   methodOf,
   type StandardSchema,
   serve,
   servers,
-  service,
   use,
 } from '../../../../src/libraries/services/index.ts'
 import { skipDigest } from '../../../support/digest.ts'
@@ -21,13 +22,13 @@ interface Lamp {
   level(from: number): AsyncIterable<number>
   blink(): void
 }
-const lamp = service<Lamp>('lamp', { set: { idempotent: true } })
+const lamp = defineService<Lamp>('lamp', { set: { idempotent: true } })
 
 /** Any other service, for tests that need one method. */
 interface Worker {
   work(input: unknown): unknown
 }
-const worker = service<Worker>('worker')
+const worker = defineService<Worker>('worker')
 
 /** Started nodes that have found each other. */
 async function createNodes<const Names extends readonly string[]>(
@@ -64,8 +65,8 @@ for (const fidelity of FIDELITIES) {
     const [ada, bob] = nodes
     const callers: string[] = []
     serve(bob, lamp, {
-      set(on, { peer }) {
-        callers.push(peer.name)
+      set(on) {
+        callers.push(callContext().peer.name)
         return !on
       },
       async *level(from) {
@@ -186,7 +187,8 @@ t.test('leaving a loop and aborting a call end it over there', async (t) => {
   const ended = defer()
   serve(bob, lamp, {
     ...noLamp,
-    async *level(from, { signal }) {
+    async *level(from) {
+      const { signal } = callContext()
       try {
         for (let value = from; ; value++) yield value
       } finally {
@@ -196,8 +198,8 @@ t.test('leaving a loop and aborting a call end it over there', async (t) => {
     },
   })
   serve(bob, worker, {
-    work: (_, { signal }) => {
-      signal.addEventListener('abort', () => told.push('aborted'))
+    work: () => {
+      callContext().signal.addEventListener('abort', () => told.push('aborted'))
       return new Promise(() => {})
     },
   })
@@ -226,41 +228,40 @@ t.test('errors arrive as a code and a text', async (t) => {
     work(input) {
       if (input === 'code') throw Object.assign(new Error('too hot'), { code: 'HOT' })
       if (input === 'text') throw 'no error'
-      return input === 'map' ? 1n : Promise.reject(new Error('later'))
+      return input === 'symbol' ? Symbol() : Promise.reject(new Error('later'))
     },
   })
 
   const one = use(ada, worker)
   for (const [input, error] of [
-    ['code', { code: 'HOT', message: 'too hot', peer: { name: 'bob' } }],
-    ['text', { code: 'failed', message: 'no error' }],
-    ['map', { code: 'result', message: /result of worker\.work is no JSON data/ }],
-    ['other', { code: 'failed', message: 'later' }],
-    [{ peer: { name: 'the boss' } }, { code: 'arguments', message: /one more parameter/ }],
+    ['code', { code: 'HOT', reason: 'too hot', peer: { name: 'bob' } }],
+    ['text', { code: 'failed', reason: 'no error' }],
+    ['symbol', { code: 'result', message: /result of worker\.work cannot be sent/ }],
+    ['other', { code: 'failed', reason: 'later' }],
   ] as const) {
     await t.rejects(simulation.runUntil(one.work(input)), { name: 'CallError', ...error })
   }
 
-  const strange = use(ada, service<Record<string, () => unknown>>('worker'))
+  const strange = use(ada, defineService<Record<string, () => unknown>>('worker'))
   for (const method of ['sleep', 'toString', 'constructor', '__proto__']) {
     await t.rejects(simulation.runUntil(methodOf(strange, method)()), {
       code: 'method',
     })
   }
 
-  await t.rejects(one.work(1n), { name: 'UsageError', message: /no JSON data/ })
+  await t.rejects(one.work(Symbol()), { name: 'UsageError', message: /cannot be sent/ })
   t.throws(() => use(ada, worker, { timeoutMs: -1 }), { name: 'UsageError' })
-  t.throws(() => service(''), { name: 'UsageError' })
+  t.throws(() => defineService(''), { name: 'UsageError' })
 })
 
 t.test('a node serves at most 1,024 services', async (t) => {
   skipDigest(t)
   const { simulation, nodes } = await createNodes(t, ['ada', 'bob'])
   const [ada, bob] = nodes
-  const serveNumber = (number) => serve(bob, service(`${'x'.repeat(251)}${number}`), {})
+  const serveNumber = (number) => serve(bob, defineService(`${'x'.repeat(251)}${number}`), {})
   for (let number = 0; number < 1_024; number++) serveNumber(number)
   t.throws(() => serveNumber(1_024), { name: 'UsageError', message: /at most 1024 services/ })
-  const last = service(`${'x'.repeat(251)}1023`)
+  const last = defineService(`${'x'.repeat(251)}1023`)
   t.equal(servers(ada, last).length, 0)
   await simulation.run(3_000)
   t.equal(servers(ada, last).length, 1)
@@ -306,7 +307,7 @@ t.test('validators check arguments on both sides, and results where they arrive'
 
   for (const isLate of [false, true]) {
     const isNumber = ([input]: readonly unknown[]) => typeof input === 'number'
-    const checked = service<Worker>(`checked ${isLate}`, {
+    const checked = defineService<Worker>(`checked ${isLate}`, {
       work: {
         arguments: schema((args) => isNumber(args as unknown[]), isLate),
         result: schema(
@@ -318,7 +319,7 @@ t.test('validators check arguments on both sides, and results where they arrive'
     })
     serve(bob, checked, { work: (input) => input })
 
-    const unchecked = use(ada, service<Worker>(checked.name))
+    const unchecked = use(ada, defineService<Worker>(checked.name))
     const one = use(ada, checked)
     t.equal(await simulation.runUntil(one.work(2)), '<2>')
     const wrong = { name: 'CallError', message: 'that is wrong' }
@@ -348,12 +349,12 @@ t.test('large results wait until there is room for them', async (t) => {
   serve(bob, sink, { work: (input) => (input as Uint8Array).length })
   t.same(new Set(await simulation.runUntil(inputs, { timeoutMs: 600_000 })), new Set([1_000_000]))
 })
-const sink = service<Worker>('sink')
+const sink = defineService<Worker>('sink')
 
 t.test('a busy server gets fewer calls, and a method can take one at a time', async (t) => {
   const { simulation, nodes } = await createNodes(t, ['ada', 'bob', 'eve', 'joe'])
   const [ada, bob, eve, joe] = nodes
-  const printer = service<Worker>('printer', { work: { oneAtATime: true } })
+  const printer = defineService<Worker>('printer', { work: { oneAtATime: true } })
   const story: string[] = []
   const work = (node: Lyre) => async (input: unknown) => {
     story.push(`${node.name} begins ${input}`)
@@ -401,7 +402,7 @@ t.test('a call that is too large fails at once, and holds up no other', async (t
   const { simulation, nodes } = await createNodes(t, ['ada', 'bob'])
   const [ada, bob] = nodes
   const one = use(ada, worker)
-  const message = /^the arguments of worker\.work cannot be sent: .* too large/
+  const message = /the arguments of worker\.work cannot be sent: .* too large/
   const tooLarge = new Uint8Array(2 ** 26)
   await t.rejects(one.work(tooLarge), { name: 'UsageError', message })
   const small = one.work(1)
@@ -414,7 +415,7 @@ t.test(
   async (t) => {
     const { simulation, nodes } = await createNodes(t, ['ada', 'bob'])
     const [ada, bob] = nodes
-    const printer = service<Worker>('printer', { work: { oneAtATime: true } })
+    const printer = defineService<Worker>('printer', { work: { oneAtATime: true } })
     let running = 0
     serve(bob, printer, {
       async work(input) {
@@ -427,7 +428,7 @@ t.test(
     const one = use(ada, printer)
     const results = Promise.allSettled([0, 1, 2, 3].map((input) => one.work(input)))
     const [first, ...others] = await simulation.runUntil(results)
-    const message = /^the result of printer\.work cannot be sent: .* too large/
+    const message = /the result of printer\.work cannot be sent: .* too large/
     t.match(first, { reason: { code: 'result', message } })
     t.match(others, wholeList([{ value: 1 }, { value: 2 }, { value: 3 }]))
   },

@@ -1,19 +1,16 @@
-/** Services of defineService(), their errors, validators and limits, between simulated nodes. */
+/** Services, their errors, validators and limits, between simulated nodes. */
 
 import { getEventListeners } from 'node:events'
 import { mock } from 'node:test'
 import { format, inspect } from 'node:util'
 import pino from 'pino'
 import t from 'tap'
-import { decodeCallMessage, encodeCallMessage } from '../../../../protocol/services/calls.ts'
 import {
   all,
   callContext,
   defineService,
   inferService,
   serve,
-  servers,
-  service,
   use,
   watchServers,
 } from '../../../../src/libraries/services/index.ts'
@@ -77,19 +74,6 @@ t.test('the context follows a handler through wrappers, awaits and generators', 
   t.throws(callContext, { name: 'UsageError' })
 })
 
-t.test('both kinds of definition call each other', async (t) => {
-  const { ada, bob, run, failure } = await connect(t)
-  serve(bob, lamp, { when: () => new Date(0) })
-  t.equal(await run(use(ada, service('lamp')).when()), '1970-01-01T00:00:00.000Z')
-  serve(bob, service('fan'), { set: (level, { peer }) => [level, peer.name] })
-  const fan = use(ada, defineService('fan'))
-  t.same(await run(fan.set({ bytes: Uint8Array.of(1) })), [{ bytes: Uint8Array.of(1) }, 'ada'])
-  t.match(await failure(fan.set(new Date(0))), {
-    code: 'arguments',
-    message: /^fan.set failed at bob: bob cannot take a Date at \[0\]/,
-  })
-})
-
 t.test(
   'a failed call names service, method and peer, and has the line of its caller',
   async (t) => {
@@ -97,17 +81,11 @@ t.test(
     const handlers = { hang: never, set: () => Promise.reject(new Error('too hot')) }
     serve(bob, lamp, handlers)
     const named = { service: 'lamp', peer: { name: 'bob' } }
-    const switchOn = (method, definition = lamp) =>
-      use(ada, definition, { timeoutMs: 2_000 })[method]()
+    const switchOn = (method) => use(ada, lamp, { timeoutMs: 2_000 })[method]()
     const stack = /^\w+Error: .*lamp\.\w+.*\n +at switchOn /
     t.match(await failure(switchOn('set')), {
       ...{ ...named, method: 'set', stack },
       ...{ message: /^lamp.set failed at bob: too hot$/, reason: /^too hot$/ },
-    })
-    t.match(await failure(switchOn('set', service('lamp'))), {
-      ...named,
-      stack,
-      message: /^too hot$/,
     })
     t.match(await failure(switchOn('hang')), { ...named, stack, name: 'TimeoutError' })
     const [{ error }] = await failure(
@@ -361,22 +339,6 @@ t.test('servers list their methods, and a program can watch them change', async 
   await bob.start()
   await simulation.run(3_000)
   t.same(seen, [[{ lamp: ['off', 'on'] }], [], [{ lamp: [] }], []])
-})
-
-t.test('a server without a catalog is listed, and gets plain calls', async (t) => {
-  const { ada, bob, run } = await connect(t)
-  const raw = bob.channel('lyre/calls')
-  const send = (peer, message) => raw.send(peer, encodeCallMessage({ running: 0, ...message }))
-  raw.on('enter', ({ peer }) => send(peer, { type: 'services', id: 0, value: ['lamp'] }))
-  raw.on('message', ({ peer, content }) => {
-    const { id, isExact = false } = decodeCallMessage(content)
-    send(peer, { type: 'result', id, value: isExact })
-  })
-  t.equal(await run(use(ada, lamp).on()), false)
-  t.same(
-    servers(ada).map(({ services, methods }) => [services, { ...methods }]),
-    [[['lamp'], {}]],
-  )
 })
 
 t.test(

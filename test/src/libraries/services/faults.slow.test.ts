@@ -8,7 +8,13 @@ import assert from 'node:assert/strict'
 import t from 'tap'
 import { decodeCallMessage } from '../../../../protocol/services/calls.ts'
 import { type Lyre, type Random, Simulation } from '../../../../sim/index.ts'
-import { all, CallError, serve, service, use } from '../../../../src/libraries/services/index.ts'
+import {
+  all,
+  CallError,
+  defineService,
+  serve,
+  use,
+} from '../../../../src/libraries/services/index.ts'
 import { Field, playInField } from '../../../support/field.ts'
 import { chooseSeeds } from '../../../support/seeds.ts'
 
@@ -18,7 +24,7 @@ interface Jobs {
   single(job: string): string
   stream(job: string): AsyncIterable<number>
 }
-const jobs = service<Jobs>('jobs', {
+const jobs = defineService<Jobs>('jobs', {
   again: { idempotent: true },
   single: { oneAtATime: true, idempotent: true },
 })

@@ -8,7 +8,6 @@ import {
   callContext,
   defineService,
   serve,
-  service,
   use,
 } from '../../../../src/libraries/services/index.ts'
 
@@ -22,15 +21,15 @@ const outcome = (answer) => answer.catch(({ code }) => code)
 const never = () => new Promise(() => {})
 
 /** A kiosk, and two nodes of which the first serves. */
-async function meet(t, handlersOf, { definition = till, ...links } = {}) {
+async function meet(t, handlersOf, links = {}) {
   const simulation = new Simulation({ seed: 1, links: { latencyMs: 20, ...links } })
   t.teardown(() => simulation.stop())
   const nodes = ['kiosk', 'first', 'second'].map((name) =>
     simulation.createLyre({ name, state: '/state' }),
   )
   const [kiosk, first, second] = nodes
-  serve(first, definition, { ...IDLE, ...handlersOf(first) })
-  const remote = use(kiosk, definition, { timeoutMs: 2_000 })
+  serve(first, till, { ...IDLE, ...handlersOf(first) })
+  const remote = use(kiosk, till, { timeoutMs: 2_000 })
   await Promise.all(nodes.map((node) => node.start()))
   await simulation.run(15_000)
 
@@ -121,18 +120,16 @@ t.test(
 )
 
 t.test('a handler that awaits stop() does not delay it', async (t) => {
-  for (const definition of [till, service('till')]) {
-    const handlersOf = (lyre) => ({
-      async quit() {
-        if (definition === till) await pause(lyre, 10)
-        await lyre.stop({ lingerMs: 60_000 })
-      },
-    })
-    const { simulation, first, remote } = await meet(t, handlersOf, { definition })
-    void outcome(remote.quit())
-    await simulation.run(800)
-    t.equal(first.state, 'stopped')
-  }
+  const handlersOf = (lyre) => ({
+    async quit() {
+      await pause(lyre, 10)
+      await lyre.stop({ lingerMs: 60_000 })
+    },
+  })
+  const { simulation, first, remote } = await meet(t, handlersOf)
+  void outcome(remote.quit())
+  await simulation.run(800)
+  t.equal(first.state, 'stopped')
 })
 
 t.test('a service may reuse the buffer that it has returned or yielded', async (t) => {
