@@ -413,15 +413,15 @@ function readOpenOffer(value: unknown): OfferValue | undefined {
 }
 
 /**
- * The live value of an offer. A release that is not `open` is hidden, so that earlier versions of
- * Lyre ignore it (releases.md 3.2).
+ * The live value of an offer. A release that is not `open` is hidden, so that a reader
+ * takes it only if it knows its stage (releases.md 3.2).
  */
 export function writeOffer(value: OfferValue, pieceSet: PieceSet): object {
   const written = writeOpenOffer(value, pieceSet)
   return (value.release?.stage ?? 'open') === 'open' ? written : { hidden: written }
 }
 
-/** Earlier versions of Lyre read only the outer fields, so those describe the plain version. */
+/** The outer fields describe the plain version, and `whole` the version that contains it. */
 function writeOpenOffer({ plain, ...value }: OfferValue, pieceSet: PieceSet): object {
   if (plain === undefined) return value
   const { id, files, bytes, pieces, held } = value
@@ -460,7 +460,7 @@ export function newestOf(values: readonly OfferValue[]): OfferValue | undefined 
 }
 
 function isLater(one: OfferValue, other: OfferValue): boolean {
-  // Earlier versions of Lyre compare the plain ids, and all nodes have to agree.
+  // The plain id comes first, so that a whole version has the rank of its plain one.
   const rankOf = ({ id, plain }: OfferValue) => (plain?.id ?? '') + id
   return one.at > other.at || (one.at === other.at && rankOf(one) > rankOf(other))
 }

@@ -170,7 +170,7 @@ function checkEligibility(comparison: Comparison): Choice | undefined {
   return value.at <= floor ? { verdict: 'outdated' } : undefined
 }
 
-/** Recognizes the machine's own files, also in the plain form that an earlier Lyre passes on. */
+/** Recognizes the machine's own files, also as the plain version that they contain. */
 function compareContent({ state, value, current }: Comparison): Choice | undefined {
   if (isSame(state.current, value)) return { verdict: 'same' }
   return value.id === current?.plainId ? { verdict: 'outdated' } : undefined

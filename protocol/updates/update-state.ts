@@ -14,7 +14,7 @@ const FAILED_MAX = 64
 export interface Version {
   /** The id of the offer, or `found` (see FOUND). */
   readonly id: string
-  /** The id under which earlier versions of Lyre pass on the plain files of this version. */
+  /** The id of the plain version in this one. Ancestries use it as their key. */
   readonly plainId?: string | undefined
   /** A logical timestamp, higher than in the versions that it replaces. */
   readonly at: number

@@ -12,7 +12,7 @@ import {
   metadataOf,
   type Verdict,
 } from './update-choice.ts'
-import { idOf, type Pending, type UpdateState, type Version, versionOf } from './update-state.ts'
+import { type Pending, type UpdateState, type Version, versionOf } from './update-state.ts'
 
 const WAIT_MS = 500
 /**
@@ -23,11 +23,8 @@ const ANCESTRY_WAIT_MS = 10_000
 const RETRY_MS_MIN = 30_000
 const RETRY_MS_MAX = 3_600_000
 
-/**
- * Why an offer is delayed. `unfinished`: the publisher's files are still changing. `plain`: peers
- * have it without links and modes.
- */
-export type Delay = 'turn' | 'unfinished' | 'plain'
+/** Why an offer is delayed. `unfinished`: the publisher's files are still changing. */
+export type Delay = 'turn' | 'unfinished'
 
 /**
  * How a step has failed. `halted`: the offer may no longer be taken. `superseded`: another offer
@@ -282,14 +279,7 @@ export class UpdateMachine<Offer> {
    * Why an offer may be incomplete and has to wait. Undefined if it is complete (updater.md 2.3).
    */
   #delayOf(offer: Offer): Delay | undefined {
-    const { state, describe, isUnfinished } = this.#context
-    if (isUnfinished(offer)) return 'unfinished'
-    const { current } = state()
-    // If the current version is plain itself, its publisher runs an earlier Lyre, so a plain offer
-    // from peers lacks nothing.
-    const hasPlain = current !== undefined && idOf(current) !== undefined && !current.plainId
-    const isWhole = hasPlain || describe(offer).value.plain !== undefined
-    return isWhole || this.#hasPublisher(offer) ? undefined : 'plain'
+    return this.#context.isUnfinished(offer) ? 'unfinished' : undefined
   }
 
   /**

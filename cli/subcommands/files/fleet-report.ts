@@ -95,7 +95,7 @@ export class FleetReport {
   }
 
   #report(member: FleetMember) {
-    const { peer, state, version, progress, isDiskFull, lacks, failure } = member
+    const { peer, state, version, progress, isDiskFull, failure } = member
     const { print, printJson } = this.#visit
     const reported = this.#reported.get(peer.uuid)
     const stage = isDiskFull ? 'full' : state === 'done' ? 'done' : 'busy'
@@ -122,7 +122,7 @@ export class FleetReport {
     else if (state === 'trying') print(`${name} is trying the new version`)
     else if (state === 'done') {
       const all = this.#share.omissions.length === 0 ? 'everything' : 'all that was offered'
-      print(`${name} has ${lacks.length === 0 ? all : 'all that its earlier Lyre can get'}`)
+      print(`${name} has ${all}`)
     }
 
     return now

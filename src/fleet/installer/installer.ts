@@ -11,9 +11,9 @@ import { disk } from '../../index.ts'
 import {
   type InstallVersionOptions,
   installVersion,
-  type MissingBuild,
   type PutAside,
 } from '../../libraries/files/index.ts'
+import type { MissingBuild } from '../../libraries/updates/deploy/native-plan.ts'
 import type { Environment } from '../../node/options/flag-options.ts'
 import type { Changes, Program, Settings } from '../../project/installed-settings.ts'
 import {

@@ -2,7 +2,7 @@
 
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname } from 'node:path'
-import type { MissingBuild } from '../../libraries/files/index.ts'
+import type { MissingBuild } from '../../libraries/updates/deploy/native-plan.ts'
 import type { Machine, Outcome } from '../systemd/machine.ts'
 
 const APT = 'sudo apt-get update && sudo apt-get install --no-install-recommends'

@@ -5,13 +5,14 @@
 
 import { mkdir, rmdir } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import type { VersionFacts } from '../../libraries/files/index.ts'
 import {
   type MissingBuild,
   type NativeTarget,
-  planNativePackages,
-  type VersionFacts,
-} from '../../libraries/files/index.ts'
+  planNative,
+} from '../../libraries/updates/deploy/native-plan.ts'
 import { APPS } from '../../project/machine-paths.ts'
+import { localStore } from '../common/versions.ts'
 import type { Machine } from '../systemd/machine.ts'
 import { installWithNpm } from './npm.ts'
 
@@ -90,7 +91,7 @@ async function build(machine: Machine, folder: string, one: MissingBuild): Promi
 
   // npm also succeeds if it has skipped a script, or could not get an optional package.
   const machines = [{ platform: PLATFORM }]
-  const [lacking] = (await planNativePackages(machine.at(folder), { machines })).missing
+  const [lacking] = (await planNative(localStore(), machine.at(folder), { machines })).missing
   if (lacking === undefined) return
   throw new Error(
     `npm has installed ${lacking.name}@${lacking.version} without an addon for ${PLATFORM.system}-${PLATFORM.processor}. If the package supports that, check there that sudo npm ping works, and that sudo npm config get ignore-scripts prints false`,

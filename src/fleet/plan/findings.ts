@@ -1,6 +1,6 @@
 // What the installer reports of its machine.
 
-import type { NativeTarget } from '../../libraries/files/index.ts'
+import type { NativeTarget } from '../../libraries/updates/deploy/native-plan.ts'
 import type { Changes } from '../../project/installed-settings.ts'
 import type { AppNodes } from './other-apps.ts'
 

@@ -39,10 +39,7 @@ export interface FleetMember {
   readonly progress: number
   /** Whether its disk is full. It continues when space is freed. */
   readonly isDiskFull: boolean
-  /**
-   * The entries of the latest version that the machine cannot receive, because it runs an earlier
-   * Lyre.
-   */
+  /** Always empty, because each machine can receive all entries. */
   readonly lacks: readonly LeftOutEntry[]
   /** Why it failed. The text comes from the peer. */
   readonly failure: FleetFailure | undefined
@@ -70,7 +67,7 @@ export interface Published {
   readonly holders: readonly ({ readonly peer: Peer } & Transferred)[]
 }
 
-type Transferred = Pick<FleetMember, 'progress' | 'isDiskFull' | 'lacks'>
+type Transferred = Pick<FleetMember, 'progress' | 'isDiskFull'>
 
 interface MemberRecord {
   readonly peer: Peer
@@ -84,7 +81,7 @@ interface MemberRecord {
   transferred: Transferred
 }
 
-const NOTHING: Transferred = { progress: 0, isDiskFull: false, lacks: [] }
+const NOTHING: Transferred = { progress: 0, isDiskFull: false }
 
 /** Tracks the fleet of one offer: all machines that fetch it. */
 export class FleetView {
@@ -129,6 +126,7 @@ export class FleetView {
         ...(state === 'behind' ? NOTHING : transferred),
         ...(isWhole && { progress: 1 }),
         ...(state !== 'fetching' && { isDiskFull: false }),
+        lacks: [],
         failure: state === 'failed' ? { reason, entries, more, isFinal } : undefined,
       }
     })
@@ -191,18 +189,18 @@ export class FleetView {
     this.#records.set(peer.uuid, { peer, status, isOwnStatus: true, transferred })
   }
 
-  #handleOffer(peer: Peer, value: unknown, { id: latest, holders }: Published): void {
+  #handleOffer(peer: Peer, value: unknown, { holders }: Published): void {
     const offer = readOffer(value)
     if (offer === undefined || offer.source) return
     const holder = holders.find((one) => one.peer.uuid === peer.uuid)
-    const { progress, isDiskFull, lacks } = holder ?? NOTHING
-    const transferred = { progress, isDiskFull, lacks }
+    const { progress, isDiskFull } = holder ?? NOTHING
+    const transferred = { progress, isDiskFull }
     const former = this.#records.get(peer.uuid)
     if (former?.isOwnStatus) {
       if (holder !== undefined) former.transferred = transferred
       return
     }
-    const id = holder === undefined ? offer.id : latest
+    const { id } = offer
     const status: FleetStatus =
       offer.held === offer.pieces
         ? { state: 'done', id, has: id }

@@ -322,15 +322,10 @@ export class FilesHub {
     return newestOf([this.newest(key) ?? [], this.own(key) ?? []].flat())
   }
 
-  /**
-   * The peers that have all or part of a version. Includes those with an earlier Lyre, which
-   * announce its plain id instead.
-   */
+  /** The peers that have all or part of a version. */
   holders(key: string, id: OfferId): HolderRecord[] {
     const all = [...(this.#holders.get(key)?.values() ?? [])]
-    const own = this.own(key)
-    const version = own?.id === id ? own : all.find(({ value }) => value.id === id)?.value
-    return all.filter(({ value }) => value.id === id || value.id === version?.plain?.id)
+    return all.filter(({ value }) => value.id === id)
   }
 
   /** The download progress of each peer that has all or part of a version. */
@@ -400,10 +395,9 @@ export class FilesHub {
     signal.throwIfAborted()
     const peers: TransferPeers = {
       send: (uuid, message) => {
-        const id = this.#idAt(transfer, uuid)
+        const { id } = message
         if (message.type === 'cancel' && this.#isAwaited(uuid, id, message.piece)) return
-        if (id !== message.id) this.#outbox.send(uuid, { ...message, id })
-        else if (message.type === 'request' && version.plain !== undefined) {
+        if (message.type === 'request') {
           this.#outbox.bundle(uuid, { type: 'request', id, piece: message.piece })
         } else this.#outbox.send(uuid, message)
       },
@@ -447,7 +441,7 @@ export class FilesHub {
    */
   #isAwaited(uuid: Uuid, id: OfferId, piece: number): boolean {
     return [...this.#transfers.keys()].some(
-      (transfer) => transfer.awaits(uuid, piece) && this.#idAt(transfer, uuid) === id,
+      (transfer) => transfer.awaits(uuid, piece) && transfer.id === id,
     )
   }
 
@@ -554,19 +548,8 @@ export class FilesHub {
     const wanted = this.#transfers.get(transfer)
     const value = wanted && this.#holders.get(wanted.key)?.get(uuid)?.value
     const isHere = this.#channel.peers().some((peer) => peer.uuid === uuid)
-    const hasIt = isHere && value?.id === this.#idAt(transfer, uuid)
+    const hasIt = isHere && value?.id === transfer.id
     transfer.handleHolder(uuid, hasIt ? value.held : undefined)
-  }
-
-  /**
-   * The id to use with a peer in a transfer. A holder of the plain version can serve the first
-   * pieces, but not the manifest.
-   */
-  #idAt(transfer: Transfer, uuid: Uuid): OfferId {
-    const wanted = this.#transfers.get(transfer)
-    if (wanted === undefined || transfer.isManifest) return transfer.id
-    const id = this.#holders.get(wanted.key)?.get(uuid)?.value.id
-    return id !== undefined && id === wanted.version.plain?.id ? id : transfer.id
   }
 
   #read(uuid: Uuid, content: readonly Uint8Array[]): void {
@@ -607,7 +590,7 @@ export class FilesHub {
         else this.#outbox.send(uuid, taken)
       }
       for (const transfer of this.#transfers.keys()) {
-        if (this.#idAt(transfer, uuid) === id) transfer.handleMessage(uuid, message)
+        if (transfer.id === id) transfer.handleMessage(uuid, message)
       }
     }
   }
@@ -617,7 +600,7 @@ export class FilesHub {
     const peer = this.lyre.peer(uuid)
     for (const [key, holding] of this.#holdings) {
       const { value } = holding
-      if ((value.id !== id && value.plain?.id !== id) || holding.manifest.length === 0) continue
+      if (value.id !== id || holding.manifest.length === 0) continue
       if (this.signatures.rights.hasDevices && this.#offerOf(holding) === undefined) continue
       if (isMember(peer, groupOfOffer(key) ?? '')) return holding
     }

@@ -13,10 +13,8 @@ import type { Closable } from '../kit.ts'
 import {
   checkNode,
   copyOptions,
-  type Disk,
   type FindOptions,
   type Found,
-  type Host,
   type List,
   type Lyre,
   listsOf,
@@ -28,12 +26,6 @@ import { runDeploy } from '../updates/deploy/deploy.ts'
 import { withFolderName } from '../updates/deploy/folder-name.ts'
 import { type Installation, searchInstallations } from '../updates/deploy/installations.ts'
 import {
-  NATIVE_PLAN_OPTIONS,
-  type NativePlan,
-  type NativePlanOptions,
-  planNative,
-} from '../updates/deploy/native-plan.ts'
-import {
   DEPLOY_OPTIONS,
   type DeployOptions,
   ROLLOUT_OPTIONS,
@@ -41,12 +33,6 @@ import {
   type RolloutOptions,
 } from '../updates/deploy/options.ts'
 import { listContents, type VersionEntry } from '../updates/deploy/version-listing.ts'
-import {
-  REVIEW_OPTIONS,
-  type ReviewOptions,
-  reviewFolder,
-  type VersionReview,
-} from '../updates/deploy/version-review.ts'
 import {
   SIGN_OPTIONS,
   type SignVersionOptions,
@@ -68,7 +54,7 @@ import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 
 export type { ReasonParts } from '../../../protocol/base/trial-failure.ts'
 export type { Ancestry, VersionMetadata } from '../../../protocol/files/ancestry.ts'
-export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
+export type { LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
 export type { AsideSummary, MachineState } from '../../../protocol/files/machine-status.ts'
 export type { Stage } from '../../../protocol/files/releases.ts'
@@ -84,12 +70,6 @@ export type {
 } from '../../../protocol/updates/facts.ts'
 export type { NativePackage, Platform } from '../../../protocol/updates/native-packages.ts'
 export type { Installation } from '../updates/deploy/installations.ts'
-export type {
-  MissingBuild,
-  NativePlan,
-  NativePlanOptions,
-  NativeTarget,
-} from '../updates/deploy/native-plan.ts'
 export {
   type DeployOptions,
   type Rollout,
@@ -98,7 +78,6 @@ export {
   type RolloutOptions,
 } from '../updates/deploy/options.ts'
 export type { VersionEntry } from '../updates/deploy/version-listing.ts'
-export type { ReviewOptions, VersionReview } from '../updates/deploy/version-review.ts'
 export type { SignVersionOptions } from '../updates/deploy/version-signing.ts'
 export type { InstalledVersion, InstallVersionOptions } from '../updates/machine/local-version.ts'
 export type { PutAside, Trial, Update, UpdateOptions } from '../updates/machine/options.ts'
@@ -195,9 +174,9 @@ function offerList(lyre: Lyre): List<Offer> {
 export function updates(lyre: Lyre, group: string, options: UpdateOptions): Updates {
   checkNode(lyre, 'updates()')
   const store = storeOf(lyre)
-  const host = store.disk === systemHost.disk ? systemHost : hostOf(lyre)
+  const host = store.disk === systemHost.disk ? systemHost : lyre.host
   const platform = host === systemHost ? systemPlatform : undefined
-  return new Updates({ store, storage: host?.storage, platform }, lyre, group, options)
+  return new Updates({ store, storage: host.storage, platform }, lyre, group, options)
 }
 
 /**
@@ -264,8 +243,8 @@ export async function deployBack(
 }
 
 /**
- * Finds the machines of a group on which an application is installed. Those with an earlier Lyre
- * have only `name` and `peer`. This node joins the group.
+ * Finds the machines of a group on which an application is installed. Those that announce no
+ * installation, as with `lyre fetch --packages`, have only `name` and `peer`. This node joins the group.
  * @throws as `lyre.synced()` does.
  */
 export function findInstallations(
@@ -295,39 +274,6 @@ export async function listVersion(
 }
 
 /**
- * Finds the packages of a folder's project that machines have to build, because this computer's
- * copy has no addon for them. deploy() does this itself.
- * @throws UsageError if a package is not installed, or needs a build but is from no registry; the
- * signal's reason.
- * @deprecated Only `lyre install` needs it, and it gets no new options.
- */
-export async function planNativePackages(
-  folder: string,
-  options: NativePlanOptions,
-): Promise<NativePlan> {
-  refuseUnknownOptions('planNativePackages()', options, NATIVE_PLAN_OPTIONS)
-  if (typeof folder !== 'string' || folder === '' || !Array.isArray(options?.machines)) {
-    throw new UsageError('planNativePackages() needs the path of a folder, and the option machines')
-  }
-  return await planNative(createStore(systemHost.disk, sha256), folder, options)
-}
-
-/**
- * Finds the warnings that deploy() would emit about a folder, for a caller of listVersion().
- * @throws UsageError if the folder is missing; the signal's reason.
- * @deprecated Only `lyre install` needs it. deploy() emits the same warnings.
- */
-export async function reviewVersion(
-  folder: string,
-  options: ReviewOptions = {},
-): Promise<VersionReview> {
-  refuseUnknownOptions('reviewVersion()', options, REVIEW_OPTIONS)
-  if (typeof folder !== 'string' || folder === '')
-    throw new UsageError('reviewVersion() needs the path of a folder')
-  return await reviewFolder(createStore(systemHost.disk, sha256), folder, options)
-}
-
-/**
  * Signs the entries of listVersion() with the device key of this node, for the option `signature`
  * of installVersion(). This node joins the group.
  * @returns undefined in a network without device keys.
@@ -346,17 +292,7 @@ export async function signVersion(
   return await signFolder(withFolderName(storeOf(lyre), folder, order.folderName), lyre, order)
 }
 
-/**
- * Falls back to this machine's disk if the node's host has none, or if a wrapper of the node does
- * not forward `disk`.
- */
+/** Falls back to this machine's disk if the node's host has none. */
 function storeOf(lyre: Lyre): FileStore {
-  const host = hostOf(lyre)
-  const disk: Disk | undefined = host && host.disk === undefined ? undefined : lyre.disk
-  return createStore(disk ?? systemHost.disk, sha256)
-}
-
-/** Undefined for a wrapper of a node that does not forward `host`. */
-function hostOf(lyre: Lyre): Host | undefined {
-  return lyre.host
+  return createStore(lyre.host.disk === undefined ? systemHost.disk : lyre.disk, sha256)
 }

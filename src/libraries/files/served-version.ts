@@ -35,9 +35,6 @@ export interface Holder {
   readonly progress: number
   /** Whether its disk is full. It continues when space is freed. */
   readonly isDiskFull: boolean
-  /**
-   * The entries that the peer cannot receive because it runs an earlier Lyre. Such a peer gets no
-   * dates and permissions either.
-   */
+  /** Always empty, because each peer can receive all entries. */
   readonly lacks: readonly LeftOutEntry[]
 }

@@ -83,8 +83,6 @@ export class Share {
   #holding: Holding | undefined
   #versionOrder: VersionOrder | undefined
   #snapshot: Snapshot | undefined
-  /** The peers with an earlier Lyre that the user was already warned about, for this version. */
-  #warned = new Set<string>()
 
   /** Use publish(). */
   constructor(
@@ -170,10 +168,7 @@ export class Share {
   get holders(): Holder[] {
     if (this.#holding === undefined) return []
     const { key, value } = this.#holding
-    return this.#hub.holders(key, value.id).map(({ peer, value: { id, held, pieces, full } }) => {
-      const lacks = id === value.id ? [] : (this.#snapshot?.lacks ?? [])
-      return { peer, progress: pieces === 0 ? 1 : held / pieces, isDiskFull: full, lacks }
-    })
+    return this.#hub.progressOf(key, value.id)
   }
 
   /**
@@ -285,7 +280,6 @@ export class Share {
   #handleHolders(key: string): void {
     if (key !== this.#holding?.key) return
     this.#supersedePeers()
-    this.#warnOfLacks()
   }
 
   #offer(snapshot: Snapshot): void {
@@ -327,7 +321,6 @@ export class Share {
 
     this.#versionOrder = new VersionOrder(this.#hub)
     this.#replace(holding)
-    this.#warned.clear()
     this.#supersedePeers()
 
     if (former !== undefined) this.#warnOfOmissions(former)
@@ -337,7 +330,6 @@ export class Share {
         `${folder} is empty, so peers keep their copies of its files: check that its disk is mounted`,
       )
     }
-    this.#warnOfLacks()
   }
 
   #replace(holding: Holding): void {
@@ -386,16 +378,6 @@ export class Share {
     const known = new Set(former.leftOut.map(({ name }) => name))
     const added = this.omissions.filter(({ name }) => !known.has(name))
     if (added.length > 0) this.#warn(`left out ${listOf(added)}`)
-  }
-
-  #warnOfLacks(): void {
-    const lacking = this.holders.filter(({ lacks }) => lacks.length > 0)
-    const warned = this.#warned
-    this.#warned = new Set(lacking.map(({ peer }) => peer.uuid))
-    for (const { peer, lacks } of lacking) {
-      if (warned.has(peer.uuid)) continue
-      this.#warn(`${peer.name} lacks ${listOf(lacks)}: update Lyre there`)
-    }
   }
 
   #warn(error: unknown, options?: WarningOptions): void {

@@ -2,7 +2,7 @@
 
 import { concatenate, cut, isEqual, utf8 } from '../../../protocol/base/bytes.ts'
 import { UNSTABLE } from '../../../protocol/files/debounce.ts'
-import { foldersOf, parentOf, sortOutPlain } from '../../../protocol/files/file-names.ts'
+import { parentOf, sortOutPlain } from '../../../protocol/files/file-names.ts'
 import {
   type Attributes,
   bytesToId,
@@ -81,8 +81,6 @@ export interface Snapshot {
    * receivers keep their copies.
    */
   readonly emptyFolders: readonly string[]
-  /** The entries that peers with an older release of Lyre cannot receive. */
-  readonly lacks: readonly LeftOutEntry[]
   /**
    * Reads a piece.
    * @returns undefined if the file has changed.
@@ -204,7 +202,6 @@ export class SourceReader {
       version: { id: idOf(encoded), ...sizeOf(files), plain: plainVersion },
       leftOut: manifest.leftOut,
       emptyFolders,
-      lacks: lacksOf(manifest, plain.length),
       read: readerOf(this.#store, files, hashes, reads),
     }
   }
@@ -288,19 +285,4 @@ function emptyTopsOf(entries: readonly SourceEntry[]): string[] {
   return entries.flatMap(({ name, kind }) =>
     kind === 'folder' && parentOf(name) === '' && !filled.has(name) ? name : [],
   )
-}
-
-function lacksOf({ files, folders, links }: Manifest, plainCount: number): LeftOutEntry[] {
-  const plain = files.slice(0, plainCount)
-  const filled = new Set(foldersOf(plain.map(({ name }) => name)))
-  const lacking = (reason: string, entries: readonly { readonly name: string }[]) =>
-    entries.map(({ name }) => ({ name, reason }))
-  const empty = folders.filter(({ name }) => !filled.has(name))
-  const programs = plain.filter(({ mode = 0 }) => (mode & 0o100) !== 0)
-  return [
-    ...lacking('a name that some systems forbid', files.slice(plainCount)),
-    ...lacking('a link', links),
-    ...lacking('an empty folder', empty),
-    ...lacking('the permission to run it', programs),
-  ]
 }

@@ -1,12 +1,7 @@
 // Sends pieces to the peers that request them, a piece at a time for each peer.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import {
-  MANIFEST_PIECE,
-  type OfferId,
-  PART_BYTES,
-  plainManifestIn,
-} from '../../../protocol/files/files.ts'
+import { MANIFEST_PIECE, type OfferId, PART_BYTES } from '../../../protocol/files/files.ts'
 import { BUNDLED_BYTES_MAX } from '../../../protocol/files/message-bundles.ts'
 import { SendWindow } from '../../../protocol/files/send-window.ts'
 import type { Lyre } from '../kit.ts'
@@ -129,9 +124,7 @@ export class Uploads {
 
   async #read(uuid: Uuid, { id, piece }: Request): Promise<Uint8Array | undefined> {
     const holding = this.#find(uuid, id)
-    if (holding !== undefined && piece === MANIFEST_PIECE) {
-      return id === holding.value.id ? holding.manifest : plainManifestIn(holding.manifest)
-    }
+    if (holding !== undefined && piece === MANIFEST_PIECE) return holding.manifest
     // A read error becomes a refusal, so the peer asks another holder.
     return holding?.held.has(piece) ? holding.read(piece).catch(() => undefined) : undefined
   }
@@ -143,8 +136,7 @@ export class Uploads {
   ): Promise<void> {
     const { queues } = this.#outbox
     const size = content.length
-    const value = this.#find(uuid, id)?.value
-    const isBundled = size <= BUNDLED_BYTES_MAX && value?.id === id && value.plain !== undefined
+    const isBundled = size <= BUNDLED_BYTES_MAX
 
     for (let offset = 0; offset < content.length; offset += PART_BYTES) {
       if (queues.mustWait(uuid)) await queues.turn(uuid)

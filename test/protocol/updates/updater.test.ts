@@ -205,11 +205,7 @@ t.test('a machine waits for its turn, and for its name (updater.md 2.2)', async 
 
 t.test('a part of a version waits (updater.md 2.3)', async (t) => {
   const folder = createFolder()
-  const { value } = folder.offer({ ...TWO, plain: undefined })
-  t.same([folder.run('pause'), folder.run('pause')], ['open plain pause', 'pause'])
-  value.source = true
-  t.equal(folder.run(), 'replace')
-  folder.offer(offerOf(4, [TWO, value]), 'k', true)
+  folder.offer(offerOf(4, [TWO]), 'k', true)
   t.equal(folder.run('pause'), 'open unfinished pause')
   folder.offer(offerOf(5))
   t.equal(folder.run('superseded'), 'superseded')

@@ -62,9 +62,7 @@ const OTHERS =
   fence findRoles listRoles vote whileLeader findMaps listMaps readHeldMap forgetMqttNode
   findInstallations logStream registerMetrics typedGroup typedValues`.split(/\s+/)
 const WITHOUT_NODE =
-  'callContext collect defineService inferService methodOf installVersion listVersion reviewVersion planNativePackages'.split(
-    ' ',
-  )
+  'callContext collect defineService inferService methodOf installVersion listVersion'.split(' ')
 
 async function house(t, ...names) {
   const { simulation, nodes } = await startNodes(

@@ -1,8 +1,9 @@
 // Finds the offers that tabs name, and keeps the latest lists of their files.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import type { FileEntry } from '../../../protocol/files/files.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
-import { type FileEntry, listOffers, type Offer } from '../../../src/libraries/files/index.ts'
+import { listOffers, type Offer } from '../../../src/libraries/files/index.ts'
 import { listsOf } from '../../../src/libraries/kit.ts'
 import type { OfferFiles, OfferKey } from '../../shared/operations.ts'
 

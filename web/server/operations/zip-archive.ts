@@ -4,6 +4,7 @@
 // blocks (RFC 1951, 3.2.4).
 
 import { crc32 } from 'node:zlib'
+import type { FileEntry } from '../../../protocol/files/files.ts'
 import {
   EARLIEST_DOS_TIME,
   END_BYTES,
@@ -12,7 +13,7 @@ import {
   type ZipContent,
   ZipWriter,
 } from '../../../src/formats/zip.ts'
-import type { FileEntry, Offer } from '../../../src/libraries/files/index.ts'
+import type { Offer } from '../../../src/libraries/files/index.ts'
 
 /** Limited because looking up a file in an offer gets slower with the number of files. */
 const FILES_MAX = 10_000

@@ -14,21 +14,18 @@ import { foldedName, isWithin } from './name-checks.ts'
  */
 export async function removeFormer(
   { store, inspector, attributes, failures }: FetchContext,
-  { leftOut, isPlain }: Manifest,
+  { leftOut }: Manifest,
   offered: ReadonlySet<string>,
   deletes: boolean,
 ): Promise<string[]> {
   const { record } = inspector
-  // Delete nothing if an older Lyre has relayed only the plain part of a version, because it does
-  // not say which entries it dropped.
-  const mayRemove = deletes && !(isPlain && record.hasAttributes)
   const spared = new Set(leftOut.map(({ name }) => name))
   const former = record.names().filter((name) => !offered.has(name) && !isWithin(name, spared))
   const folded = new Set(former.length > 0 ? [...offered].map(foldedName) : [])
 
   const folders: string[] = []
   const gone: string[] = []
-  if (!mayRemove) {
+  if (!deletes) {
     await forEachAtOnce(former, async (name) => {
       if ((await inspector.stat(name).catch(() => true)) === undefined) gone.push(name)
     })

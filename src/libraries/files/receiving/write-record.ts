@@ -178,13 +178,6 @@ export class WriteRecord {
     return this.#latest
   }
 
-  /** Whether a publisher has given modes or dates, which a plain manifest lacks. */
-  get hasAttributes(): boolean {
-    return this.names().some((name) =>
-      this.#allOf(name).some(({ mode, modifiedAt }) => (mode ?? modifiedAt) !== undefined),
-    )
-  }
-
   /** Records that a fetch is starting to write a version. */
   begin({
     id,

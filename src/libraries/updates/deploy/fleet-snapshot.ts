@@ -12,13 +12,7 @@ import { knownValues, type Scope } from '../../kit.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { checkName, checkPrograms } from './installation-check.ts'
 import { installationsOf, trustedAmong } from './installations.ts'
-import {
-  describeExclusion,
-  type Exclusion,
-  exclusionsOf,
-  isCovered,
-  unknownExclusionWarnings,
-} from './machine-paths.ts'
+import { describeExclusion, type Exclusion, exclusionsOf, isCovered } from './machine-paths.ts'
 import { checkNativePackages } from './native-check.ts'
 import type { DeployOptions } from './options.ts'
 import { preferRunning } from './running-version.ts'
@@ -84,7 +78,6 @@ export async function snapshotForFleet(
     ...unexpected.map(describeExclusion),
     ...snapshot.warnings,
     ...oldUpdaterWarnings(machines, snapshot.facts),
-    ...(machinePaths.length === 0 ? unknownExclusionWarnings(machines, asking) : []),
   ]
   for (const warning of warnings) emitOfferWarning(scope, warning)
   return snapshot

@@ -40,20 +40,6 @@ export function describeExclusion({ patterns, peers }: Exclusion): string {
   return `leaving out ${patterns.join(', ')}, which lyre install has excluded on ${namesOf(peers)}. To undo that, run lyre install with other patterns ("exclude" in a project file, otherwise --exclude, or --exclude= for none)`
 }
 
-/** Names the machines that may have been installed with patterns, but cannot announce them. */
-export function unknownExclusionWarnings(
-  machines: readonly MachineRecord[],
-  installed: readonly Peer[],
-): string[] {
-  const old = installed.filter(({ uuid }) =>
-    machines.some(({ peer, value }) => peer.uuid === uuid && value.obeys === undefined),
-  )
-  if (old.length === 0) return []
-  return [
-    `the updater of ${namesOf(old)} is too old to say what lyre install has excluded, so this may replace or remove a .env there: run lyre install there again`,
-  ]
-}
-
 /** Warns of each file that machines keep from their version, and that this one lacks. */
 export function keptFileWarnings(
   machines: readonly MachineRecord[],

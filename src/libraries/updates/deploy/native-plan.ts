@@ -10,7 +10,7 @@ import {
 } from '../../../../protocol/updates/native-packages.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { type SourceEntry, SourceTree } from '../../files/source-tree.ts'
-import { type OptionNames, UsageError } from '../../kit.ts'
+import { UsageError } from '../../kit.ts'
 import type { DeployOptions } from './options.ts'
 import { isAddon, isPlatformPackage, platformsOf } from './package-addons.ts'
 import { entriesOf, exclusionOf, idOf, layOut, projectOf } from './packages.ts'
@@ -19,17 +19,10 @@ import type { Package } from './project-dependencies.ts'
 /** The platform of a machine, the packages that it has built, and what it excludes itself. */
 export type NativeTarget = Pick<InstallationFacts, 'platform' | 'builds' | 'exclude'>
 
-/** The options of planNativePackages(). */
+/** The options of planNative(). */
 export interface NativePlanOptions extends Pick<DeployOptions, 'exclude' | 'signal'> {
   /** The machines that get the version. One without a `platform` builds nothing. */
   readonly machines: readonly NativeTarget[]
-}
-
-/** The names of all options. */
-export const NATIVE_PLAN_OPTIONS: OptionNames<NativePlanOptions> = {
-  machines: true,
-  exclude: true,
-  signal: true,
 }
 
 /** A package that the npm of a machine has to install. */
@@ -44,7 +37,7 @@ export interface MissingBuild {
   readonly isOptional: boolean
 }
 
-/** The result of planNativePackages(). */
+/** The result of planNative(). */
 export interface NativePlan {
   /** For the option `facts` of listVersion() and signVersion(). */
   readonly facts: Pick<VersionFacts, 'native' | 'optionalAddons'>
@@ -63,7 +56,11 @@ interface Decision {
   readonly isUnbuilt: boolean
 }
 
-/** Implements planNativePackages() on the given `store`. */
+/**
+ * Finds the packages of a folder's project that machines have to build, because this computer's
+ * copy has no addon for them.
+ * @throws UsageError if a package is not installed, or needs a build but is from no registry.
+ */
 export async function planNative(
   store: FileStore,
   folder: string,

@@ -10,12 +10,12 @@ import {
 import { missWarning } from '../../files/exclude-patterns.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { type Listing, SourceTree } from '../../files/source-tree.ts'
-import { type OptionNames, UsageError } from '../../kit.ts'
+import { UsageError } from '../../kit.ts'
 import { ExcludedPaths } from '../excluded-paths.ts'
 import type { DeployOptions } from './options.ts'
 import { isAboutPackages, withPackages } from './packages.ts'
 
-/** The options of reviewVersion(). */
+/** The options of reviewFolder(). */
 export interface ReviewOptions extends Pick<DeployOptions, 'exclude' | 'signal'> {
   /** The `.env` and git-ignored files of the machine's active version, relative to the folder. */
   readonly keptFiles?: readonly string[] | undefined
@@ -23,15 +23,7 @@ export interface ReviewOptions extends Pick<DeployOptions, 'exclude' | 'signal'>
   readonly formerExclude?: readonly string[] | undefined
 }
 
-/** The names of all options. */
-export const REVIEW_OPTIONS: OptionNames<ReviewOptions> = {
-  exclude: true,
-  signal: true,
-  keptFiles: true,
-  formerExclude: true,
-}
-
-/** The result of reviewVersion(). */
+/** The result of reviewFolder(). */
 export interface VersionReview {
   /** The patterns in a form that means the same on each computer: `app\.env` becomes `/.env`. */
   readonly exclude: readonly string[]
@@ -43,7 +35,7 @@ export interface VersionReview {
   readonly warnings: readonly string[]
 }
 
-/** Implements reviewVersion() on the given `store`. */
+/** Finds the warnings that deploy() would emit about a folder. */
 export async function reviewFolder(
   store: FileStore,
   folder: string,

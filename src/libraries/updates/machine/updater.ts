@@ -412,7 +412,5 @@ function unfinishedOf({ leftOut }: Offer): Offer['leftOut'] {
 
 function describeDelay(offer: Offer, delay: Delay): string {
   if (delay === 'turn') return `${offer.name} waits for its turn`
-  return delay === 'unfinished'
-    ? `${offer.name} waits for ${listOf(unfinishedOf(offer))}: if that is no part of it, exclude it at the publisher (--exclude)`
-    : `${offer.name} waits for its publisher, because the peers have it without links and permissions: start it, or update Lyre on them`
+  return `${offer.name} waits for ${listOf(unfinishedOf(offer))}: if that is no part of it, exclude it at the publisher (--exclude)`
 }

@@ -3,7 +3,6 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { offers, publish } from '../../../../src/libraries/files/index.ts'
-import { wholeList } from '../../../support/list-patterns.ts'
 
 /** Sends a folder to a machine that loses power on the way. */
 async function send(seed) {
@@ -84,15 +83,4 @@ t.test('a fetch that commit 08de43b began goes on', async (t) => {
   t.has(progress[0], { bytes: 2 ** 20, isChecking: true })
   t.same(disk.paths(), ['/in/.lyre-91507aac.files', '/in/large'])
   t.ok(large.equals(disk.readFile('/in/large')))
-})
-
-t.test('a wrapper of a node that has no disk offers the files of this machine', async (t) => {
-  const lyre = new Simulation({ seed: 1 }).createLyre()
-  await lyre.start()
-  const wrapper = new Proxy(lyre, {
-    get: (_, key) => (key === 'disk' ? undefined : (lyre[key]?.bind?.(lyre) ?? lyre[key])),
-  })
-  const share = await publish(wrapper, 'G', [t.testdir({ a: 'text' })])
-  t.match(lyre.ownGroups(), wholeList(['G']))
-  share.close()
 })

@@ -60,27 +60,6 @@ t.test('files that a program writes into the previous version are not removed', 
   t.equal(fleet.read('app/uploads/photo'), 'photo')
 })
 
-t.test('a version that only an earlier Lyre passes on waits for its publisher', async (t) => {
-  const { fleet } = await withFirst()
-  const { simulation, networkKey, ada } = fleet
-  const eve = simulation.createLyre({ networkKey })
-  await eve.start()
-  await simulation.runUntil(fleet.bob.stop())
-  await fleet.offer({ 'app/main': 'two' })
-  const offer = await simulation.runUntil(new Promise((found) => offers(eve, 'G', found)))
-  // Earlier nodes repeat only the outer fields.
-  const set = eve.set.bind(eve)
-  eve.set = (key, value, options) =>
-    set(key, value?.whole ? { ...value, whole: undefined } : value, options)
-  await simulation.runUntil(offer.fetch({ to: '/in' }))
-  await simulation.runUntil(ada.stop())
-  await fleet.restart()
-  t.has(await fleet.next('waiting', 'done', 'failed'), { state: 'waiting' })
-  await ada.start()
-  t.has(await fleet.next('done', 'failed'), { state: 'done', id: offer.id })
-  t.same(fleet.tried, ['one', 'two'])
-})
-
 t.test('only its publisher brings an earlier version back into a plain folder', async (t) => {
   const fleet = await createFleet()
   const { simulation, networkKey, ada } = fleet

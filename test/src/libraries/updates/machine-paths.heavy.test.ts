@@ -2,7 +2,6 @@
 
 import t from 'tap'
 import { deploy } from '../../../../src/libraries/files/index.ts'
-import { unknownExclusionWarnings } from '../../../../src/libraries/updates/deploy/machine-paths.ts'
 import { createSite } from '../../../support/deploy.ts'
 import { createMachine } from '../../../support/installer.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
@@ -57,13 +56,6 @@ t.test('a deploy warns of .git, and of a .env that it ships or lacks', async (t)
   t.match([env, git], [/ships app\/.env,/, /ships app\/.git,/])
   t.same(others, [])
   t.match(await warningsOf(site, 'two'), wholeList([/app\/.env stays on a,/]))
-})
-
-t.test('a deploy names an installed updater that cannot announce its patterns', async (t) => {
-  const peers = ['old', 'new', 'by-hand'].map((name) => ({ name, uuid: name }))
-  const machines = peers.map((peer) => ({ peer, value: peer.name === 'new' ? { obeys: [] } : {} }))
-  const warnings = unknownExclusionWarnings(machines as never, peers.slice(0, 2) as never)
-  t.match(warnings, wholeList([/updater of old is too old/]))
 })
 
 t.test('excluded files survive a publisher that ships them', async (t) => {

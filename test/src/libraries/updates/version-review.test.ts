@@ -3,12 +3,10 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { localStore } from '../../../../src/fleet/common/versions.ts'
 import { withSlashes } from '../../../../src/libraries/files/exclude-patterns.ts'
-import {
-  installVersion,
-  listVersion,
-  reviewVersion,
-} from '../../../../src/libraries/files/index.ts'
+import { installVersion, listVersion } from '../../../../src/libraries/files/index.ts'
+import { reviewFolder } from '../../../../src/libraries/updates/deploy/version-review.ts'
 import { createSite } from '../../../support/deploy.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_MODES } from '../../../support/platform.ts'
@@ -20,7 +18,7 @@ t.test('a review makes patterns portable, and names those that leave out nothing
     app: { main: '', one: '', two: '' },
   })
   const exclude = ['app/one', join(root, 'app/two'), './node_modules/a', 'tree', 'node_modules/b']
-  const review = await reviewVersion(join(root, 'app'), { exclude })
+  const review = await reviewFolder(localStore(), join(root, 'app'), { exclude })
   t.same(review.exclude, ['/one', '/two', '/node_modules/a', 'tree', 'node_modules/b'])
   t.same(
     review.patternWarnings.map((text) => /"(.*)" matches nothing/.exec(text)?.[1]),
@@ -31,8 +29,11 @@ t.test('a review makes patterns portable, and names those that leave out nothing
 t.test('a review warns of a .env that is neither shipped again nor excluded', async (t) => {
   const folder = join(t.testdir({ app: { main: '' } }), 'app')
   const keptFiles = ['.env.example', '.env']
-  t.match((await reviewVersion(folder, { keptFiles })).warnings, wholeList([/app\/.env stays/]))
-  t.same((await reviewVersion(folder, { keptFiles, exclude: keptFiles })).warnings, [])
+  t.match(
+    (await reviewFolder(localStore(), folder, { keptFiles })).warnings,
+    wholeList([/app\/.env stays/]),
+  )
+  t.same((await reviewFolder(localStore(), folder, { keptFiles, exclude: keptFiles })).warnings, [])
 })
 
 t.test('on Windows, a backslash separates folders unless it is an escape', async (t) => {
