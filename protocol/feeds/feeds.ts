@@ -79,8 +79,6 @@ export interface Hello {
   readonly isKeeper: boolean
   /** Whether the node keeps the feed in memory. */
   readonly isTransient?: boolean
-  /** Whether the node answers a QUERY. Earlier versions ignore it. */
-  readonly answersQueries?: boolean
 }
 
 /** Logs that are new or have changed, and the ids of those that are gone. */
@@ -162,6 +160,8 @@ const HAS_PARENT = 4
 const IS_TRANSIENT = 1
 const IS_FORGOTTEN = 2
 const HAS_FOLDER = 4
+/** A bit of each HELLO. Some peers send a QUERY only to nodes that set it. */
+const ANSWERS_QUERIES = 8
 
 /** Encodes a message. */
 export function encodeFeedMessage(message: FeedMessage): Uint8Array {
@@ -172,7 +172,7 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
         Number(message.isReader) |
           (Number(message.isKeeper) << 1) |
           (message.isTransient ? 4 : 0) |
-          (message.answersQueries ? 8 : 0),
+          ANSWERS_QUERIES,
       )
       writeNumber(writer, message.partBytesMax)
       break
@@ -236,7 +236,6 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
       return {
         ...hello,
         ...(roles & 4 ? { isTransient: true } : undefined),
-        ...(roles & 8 ? { answersQueries: true } : undefined),
       }
     }
 

@@ -2,7 +2,6 @@
 // its folders.
 // Spec: releases.md.
 
-import { earlierReasonParts } from '../base/earlier-texts.ts'
 import { type ReasonParts, readReasonParts } from '../base/trial-failure.ts'
 import { type Ancestry, readAncestry } from './ancestry.ts'
 import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
@@ -195,12 +194,11 @@ function readAnswer(value: unknown): Answer | undefined {
   if (!isDeployId(mark) || known === undefined) return undefined
   const { names, count, reason: why }: Record<string, unknown> = Object(aside)
   const hasAside = Array.isArray(names) && Number.isSafeInteger(count)
-  const text = readReason(reason, ANSWER_LENGTH_MAX)
-  const parts = readReasonParts(reasonParts) ?? earlierReasonParts(text ?? '')
+  const parts = readReasonParts(reasonParts)
   return {
     mark,
     state: known,
-    reason: text,
+    reason: readReason(reason, ANSWER_LENGTH_MAX),
     ...(parts && { reasonParts: parts }),
     stage: readStage(stage),
     aside: hasAside

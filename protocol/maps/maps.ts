@@ -45,6 +45,7 @@ const REASON_BYTES_MAX = 255
 const HOLDER = 1
 const OPEN = 2
 const REPLY = 4
+/** A bit of each STATE. Some peers send a CHECK only to nodes that set it. */
 const CHECKS = 8
 const TYPES = [
   'state',
@@ -114,8 +115,6 @@ export type MapMessage =
       readonly isOpen: boolean
       /** Whether this STATE is a reply to a STATE whose root hash differed. */
       readonly isReply?: boolean
-      /** Whether the sender answers CHECK. */
-      readonly canCheck?: boolean
       readonly root: Packed
       /** The root hash of its stranded (unauthorized) entries, if it has any. */
       readonly stranded?: Packed
@@ -150,13 +149,8 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
   if ('number' in message) writer.u64(message.number)
   if ('isStranded' in message) writer.u8(Number(message.isStranded))
   if (message.type === 'state') {
-    const { isHolder, isOpen, isReply, canCheck } = message
-    writer.u8(
-      (isHolder ? HOLDER : 0) |
-        (isOpen ? OPEN : 0) |
-        (isReply ? REPLY : 0) |
-        (canCheck ? CHECKS : 0),
-    )
+    const { isHolder, isOpen, isReply } = message
+    writer.u8((isHolder ? HOLDER : 0) | (isOpen ? OPEN : 0) | (isReply ? REPLY : 0) | CHECKS)
   }
 
   if ('root' in message) writeAll([message.root])
@@ -217,7 +211,6 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
       isOpen: (flags & OPEN) > 0,
       root: readHash(),
       ...((flags & REPLY) > 0 && { isReply: true }),
-      ...((flags & CHECKS) > 0 && { canCheck: true }),
     }
     return reader.left === 0 ? state : { ...state, stranded: readHash() }
   }

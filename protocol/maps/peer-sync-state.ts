@@ -59,8 +59,6 @@ export class PeerSyncState {
    * yet.
    */
   awaitsReply = false
-  /** Whether the peer answers CHECK messages. */
-  canCheck = false
   /** Its answer to the last CHECK of this node. */
   verdict: Objection | 'pending' | 'accepted' = 'accepted'
   /** The number of the last CHECK sent to the peer. */

@@ -292,7 +292,6 @@ export class Replica {
       case 'state':
         peer.isHolder = message.isHolder
         peer.isOpen = message.isOpen
-        peer.canCheck = message.canCheck === true
         // Skip a peer that is still catching up: it sends another STATE when it is done, and little
         // differs by then.
         if (!message.isHolder || (this.#isOpen && !message.isOpen)) return
@@ -559,7 +558,6 @@ export class Replica {
       isHolder,
       isOpen,
       isReply,
-      canCheck: true,
       root,
       ...(stranded !== EMPTY && { stranded }),
     })

@@ -37,7 +37,7 @@ export class NameMechanism implements Mechanism {
   handleCommand(command: Command): void {
     if ('hasBound' in this.#terms && command.name === 'READY') {
       const dialled = decodeMetadata(command.data).get(PROPERTY.toLowerCase())
-      if (dialled !== undefined && !this.#terms.hasBound(fromUtf8(dialled))) {
+      if (dialled === undefined || !this.#terms.hasBound(fromUtf8(dialled))) {
         throw new Refusal('names.md 3.2', 'the peer has dialled another name', NAME_REFUSAL)
       }
     }

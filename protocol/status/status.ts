@@ -2,11 +2,6 @@
 // Spec: status.md.
 
 import { cut, fromUtf8, utf8 } from '../base/bytes.ts'
-import {
-  earlierPeerName,
-  earlierProblemCause,
-  earlierProblemVersion,
-} from '../base/earlier-texts.ts'
 import { WireError } from '../base/errors.ts'
 import { jsonExcess, measureJson } from '../base/json-size.ts'
 
@@ -144,9 +139,9 @@ export function readProblem(json: unknown): Problem | undefined {
   if (!hasTexts || !isCount(ageMs)) return undefined
 
   const details = {
-    cause: typeof cause === 'string' ? cause : earlierProblemCause(code, text),
-    peerName: typeof peerName === 'string' ? peerName : earlierPeerName(code, subject),
-    version: typeof version === 'string' ? version : earlierProblemVersion(code, text),
+    cause: typeof cause === 'string' ? cause : undefined,
+    peerName: typeof peerName === 'string' ? peerName : undefined,
+    version: typeof version === 'string' ? version : undefined,
   }
   return {
     code: cut(code, PROBLEM_WORD_BYTES_MAX),

@@ -11,7 +11,6 @@ const NEEDS_COMPILER =
 const OWN_LOADER = /['"](?:tsx|ts-node|jiti|amaro|[@\w/-]+[/-]register)['"/]|\bregisterHooks\(/
 const LOADER_FLAG =
   /(?:^|\s)(?:-r|--require|--import|--loader|--experimental-(?:loader|\w+-types))\b/
-const NODE_22_ABI = 127
 /** Earlier major versions never run TypeScript by default, and later ones always do. */
 const FIRST_MINORS: ReadonlyMap<number, number> = new Map([
   [22, 18],
@@ -26,9 +25,8 @@ export interface TypeScriptNeed {
   readonly obstacle: string | undefined
 }
 
-/** What a machine reports of its Node.js. An older updater reports only `abi`. */
+/** What a machine reports of its Node.js. */
 interface Runtime {
-  readonly abi?: string | undefined
   readonly node?: string | undefined
 }
 
@@ -82,8 +80,8 @@ function obstacleOf({ path, packageName, code }: ImportedFile): string | undefin
   return `has JSX, an enum or a parameter property, which Node.js does not run: ${ADVICE}`
 }
 
-function isTooOld({ abi, node }: Runtime): boolean {
-  if (typeof node !== 'string') return Number(abi) < NODE_22_ABI
+function isTooOld({ node }: Runtime): boolean {
+  if (typeof node !== 'string') return false
   const [major = 0, minor = 0] = node.split('.').map(Number)
   return major < 22 || minor < (FIRST_MINORS.get(major) ?? 0)
 }

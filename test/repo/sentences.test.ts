@@ -16,7 +16,6 @@ const MATCHES: readonly RegExp[] = [
 
 /** The files that may match sentences, by the source of those sentences. */
 const ALLOWED: Readonly<Record<string, readonly string[]>> = {
-  'earlier releases': ['protocol/base/earlier-texts.ts'],
   'other programs and packages': [
     'cli/shared/type-hints.ts',
     'sim/scenarios/errors/expected-errors.ts',

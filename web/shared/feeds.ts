@@ -86,8 +86,6 @@ export interface HistoryField {
 
 /** The reply to `{ feedHistory }`. */
 export interface History extends Findings, Pick<HistoryQuery, 'every'> {
-  /** Whether the logger is too old to give more than a month. */
-  readonly isLimited: boolean
   /** The start of each interval, and the end of the last one. */
   readonly times: readonly number[]
   readonly writers: readonly string[]

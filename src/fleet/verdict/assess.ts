@@ -150,15 +150,13 @@ function assessRights(project: Project, { listing }: Sight): Finding[] {
 
 function assessSecrets(project: Project, own: readonly Installation[], sight: Sight): Finding[] {
   const { changed, unconfirmed } = sight.secrets
-  const outdated = own.filter(({ runs }) => runs === undefined).map(({ peer }) => peer.name)
   const canTell = ({ machine }: MachineSecret): boolean =>
-    !outdated.includes(machine) && own.some(({ peer }) => peer.name === machine)
+    own.some(({ peer, runs }) => peer.name === machine && runs !== undefined)
 
   const findings: Finding[] = [
     ...bySecret('secret-unsent', changed),
     ...bySecret('secret-unconfirmed', unconfirmed.filter(canTell)),
   ]
-  if (outdated.length > 0) findings.push({ kind: 'updater-outdated', machines: outdated })
 
   for (const { name: program, secrets } of project.programs) {
     const copies = own.filter(({ services }) => services?.some(({ name }) => name === program))

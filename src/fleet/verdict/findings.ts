@@ -46,7 +46,6 @@ interface Facts {
   'code-unknown': { readonly versions: readonly string[] }
   'replacement-differs': OfMachine & { readonly rest: readonly Installation[] }
   'code-edited': OfMachine & Report
-  'updater-outdated': OfMachines
 
   crashed: Crash
   'crashed-earlier': Crash
@@ -89,9 +88,8 @@ function standsFor(earlier: Finding, later: Finding): boolean {
   if (earlier.kind === 'crashed-earlier') return 'count' in later && later.count <= earlier.count
   if (!('problem' in earlier && 'problem' in later)) return true
 
-  // Releases up to 0.7 tell no cause.
-  const { cause = later.problem.cause } = earlier.problem
-  return cause === later.problem.cause && (earlier.kind !== 'warning' || later.kind === 'warning')
+  const hasSameCause = earlier.problem.cause === later.problem.cause
+  return hasSameCause && (earlier.kind !== 'warning' || later.kind === 'warning')
 }
 
 function keyOf(finding: Finding): string {

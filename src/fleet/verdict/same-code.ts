@@ -31,8 +31,6 @@ function compareTwo(one: Runner, other: Runner): Sameness {
 }
 
 function canCompare(one: Runner, other: Runner): boolean {
-  // An updater without `versions` computes its digest in another way.
-  if ((one.versions === undefined) !== (other.versions === undefined)) return false
   // An install leaves out the packages that a machine builds itself.
   return (
     `${one.builds}` === `${other.builds}` || one.platform?.processor === other.platform?.processor

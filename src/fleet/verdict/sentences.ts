@@ -61,8 +61,6 @@ const SENTENCES: Sentences = {
   'replacement-differs': ({ machine, rest }, { command }) =>
     `${machine} runs other code than the rest: ${describeCodeOn(rest)}. Check out the code that all should run, and run: ${command('deploy')}`,
   'code-edited': ({ machine, problem }) => `on ${machine}, ${problem.text}`,
-  'updater-outdated': ({ machines }, { command }) =>
-    `crashes and secrets on ${listNames(machines)} were not checked, because the updater there is older: to upgrade it, run: ${command('install', ...machines)}`,
 
   crashed: describeCrashes,
   'crashed-earlier': describeCrashes,

@@ -91,8 +91,6 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
     turn: 'fail',
     patience: 'short',
   },
-  /** An updater of 0.7 or earlier reports neither crashes nor the ids of secrets. */
-  'updater-outdated': { status: 'warn', deploy: 'warn', codeOnly: 'warn' },
 
   /** A program has crashed in the active version. */
   crashed: {

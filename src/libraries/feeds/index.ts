@@ -5,8 +5,8 @@
 
 import { createAsyncStore } from '../../host/system/async-store.ts'
 import { systemHost } from '../../host/system/index.ts'
-import type { Host, Lyre } from '../kit.ts'
-import { checkObject } from '../kit.ts'
+import type { Lyre } from '../kit.ts'
+import { checkNode } from '../kit.ts'
 import { saveFeedWith } from './archive/save-feed.ts'
 import type { HandlerCalls } from './context.ts'
 import { openFeedWith } from './open.ts'
@@ -71,8 +71,7 @@ export function openFeed<Value = unknown, Input = Value>(
  *   the disk. The next call goes on with the entry that failed.
  */
 export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions): Promise<void> {
-  checkObject('the node', lyre)
-  // A wrapper of a node may not expose `host`.
-  const host: Host | undefined = lyre.disk === systemHost.disk ? systemHost : lyre.host
-  await saveFeedWith(host?.storage, lyre, feed, options)
+  checkNode(lyre, 'saveFeed()')
+  const host = lyre.disk === systemHost.disk ? systemHost : lyre.host
+  await saveFeedWith(host.storage, lyre, feed, options)
 }

@@ -43,8 +43,6 @@ export interface Member extends Pick<Hello, 'isReader' | 'isKeeper'> {
   readonly key: string
   /** See `Hello`. */
   readonly isTransient: boolean
-  /** See `Hello`. */
-  readonly answersQueries: boolean
 }
 
 /** The callbacks from the links to their feed. A member is a node that has sent HELLO. */
@@ -104,7 +102,6 @@ export class Links {
       isReader: false,
       isKeeper: false,
       isTransient,
-      answersQueries: true,
     }
 
     const capacity = Math.min(limits.messageBytesMax - HEADER_BYTES_MAX, limits.queueBytesMax / 4)
@@ -203,7 +200,6 @@ export class Links {
       isReader,
       isKeeper,
       isTransient,
-      answersQueries: true,
       partBytesMax,
     })
   }
@@ -241,13 +237,7 @@ export class Links {
 
     message &&= this.#accessControl.admit(peer, message)
     if (message?.type === 'hello') {
-      const {
-        isReader,
-        isKeeper,
-        isTransient = false,
-        answersQueries = false,
-        partBytesMax,
-      } = message
+      const { isReader, isKeeper, isTransient = false, partBytesMax } = message
       const { uuid, name } = peer
       link.member = {
         uuid,
@@ -256,7 +246,6 @@ export class Links {
         isReader,
         isKeeper,
         isTransient,
-        answersQueries,
       }
       link.partBytes = Math.max(PART_BYTES_MIN, Math.min(this.#partBytesMax, partBytesMax))
     }

@@ -126,9 +126,7 @@ export class Predecessors {
     const { links, accessControl } = this.#context
     const keeps = ({ uuid, isKeeper }: Member): boolean =>
       isKeeper && (uuid === links.self.uuid || accessControl.isKeeper(uuid))
-    return [links.self, ...links.members].filter(
-      (it) => it.answersQueries && (this.#holds(it, origin) || keeps(it)),
-    )
+    return [links.self, ...links.members].filter((it) => this.#holds(it, origin) || keeps(it))
   }
 
   #holds({ uuid }: Member, origin: string): boolean {

@@ -219,7 +219,7 @@ export class PeerStates {
     if (!this.#put(ack, isRelayed)) return false
     this.#saveLater(known === undefined || isForgotten === true)
     this.#hurryIfExpected(ack)
-    // Check for revoked devices, because a keeper with an earlier Lyre still relays
+    // Check for revoked devices, because a keeper that lacks the newest list still relays
     // acknowledgements of their readers.
     if (isRelayed && known === undefined) this.retireRevoked()
     return true

@@ -33,7 +33,7 @@ export class RemoteValidation {
         return { peer, node: this.#driver.nameOf(peer.uuid) }
       })
 
-      let asked = holders.flatMap(({ peer }) => (peer.canCheck ? peer : []))
+      let asked = holders.map(({ peer }) => peer)
       for (const piece of piecesOf(proposals, ({ key, data }) => key.length + data.length)) {
         const uuids = asked.map(({ uuid }) => uuid)
         this.#driver.run(() => replica.propose(uuids, piece))
@@ -46,9 +46,7 @@ export class RemoteValidation {
       const refusals = holders.flatMap(({ peer: { verdict }, node }): MapRefusal[] =>
         typeof verdict === 'object' ? [{ node, ...verdict }] : [],
       )
-      const unknown = holders.flatMap(({ peer, node }) =>
-        !peer.canCheck || peer.verdict === 'pending' ? node : [],
-      )
+      const unknown = holders.flatMap(({ peer, node }) => (peer.verdict === 'pending' ? node : []))
       refusals.sort((one, other) => (one.node < other.node ? -1 : 1))
       return { refusals, unknown: unknown.sort() }
     })

@@ -17,8 +17,8 @@ export interface SendFailure {
   readonly count: number
   /** The last error. */
   readonly error: string
-  /** The cause of the error, as a code. Missing if an older version wrote the diagnostics. */
-  readonly code?:
+  /** The cause of the error, as a code. */
+  readonly code:
     | 'files-exhausted'
     | 'not-permitted'
     | 'access-denied'
@@ -59,11 +59,8 @@ export interface BeaconDiagnostics {
   >
   /** The last received datagram of each kind. */
   readonly last: Readonly<Partial<Record<BeaconKind, HeardBeacon>>>
-  /**
-   * `heard` and `last` without the datagrams of this machine. Missing if an older version wrote the
-   * diagnostics.
-   */
-  readonly remote?: Pick<BeaconDiagnostics, 'heard' | 'last'>
+  /** `heard` and `last` without the datagrams of this machine. */
+  readonly remote: Pick<BeaconDiagnostics, 'heard' | 'last'>
   /**
    * Received datagrams by network and kind. Unknown networks are taken as /24, or /64 for IPv6.
    * Above 32 networks, the rest is counted as `other`.

@@ -3,7 +3,7 @@
 import type { SendFailure } from './beacon-diagnostics.ts'
 
 /** Why the operating system refused something. */
-export type FailureCode = NonNullable<SendFailure['code']>
+export type FailureCode = SendFailure['code']
 
 const BY_SYSTEM_CODE: ReadonlyMap<unknown, FailureCode> = new Map([
   ['EMFILE', 'files-exhausted'],

@@ -37,8 +37,7 @@ export type SkipCode =
 export interface SkippedInterface {
   readonly name: string
   readonly address: string
-  /** Missing only in diagnostics that an older version saved. */
-  readonly code?: SkipCode
+  readonly code: SkipCode
   readonly reason: string
 }
 
@@ -61,8 +60,8 @@ export interface InterfaceChoice {
     /** How often it refused. */
     readonly count: number
     readonly error: string
-    /** The cause of the refusal, as a code. Missing if an older version wrote the diagnostics. */
-    readonly code?: SendFailure['code']
+    /** The cause of the refusal, as a code. */
+    readonly code: SendFailure['code']
     /** Time since the last refusal, in milliseconds. */
     readonly msAgo: number
   }

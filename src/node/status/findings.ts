@@ -6,7 +6,6 @@ import type { MdnsDiagnostics } from '../discovery/mdns-discovery.ts'
 import type { Finding, Severity } from '../reporting/finding.ts'
 import { ofBeacons, ofNoBeacons } from './findings/beacons.ts'
 import { ofClones } from './findings/cloned-state.ts'
-import { withCodes } from './findings/derived-codes.ts'
 import type { Evidence, SeedEvidence } from './findings/evidence.ts'
 import { ofInterfaces } from './findings/interfaces.ts'
 import { ofRefusedKeys } from './findings/key-mismatches.ts'
@@ -26,8 +25,7 @@ export const SEVERITIES: readonly Severity[] = ['problem', 'warning', 'note', 'o
  * `findingsOf(lyre.diagnostics())`. Call it some seconds after start(), when the node has had time
  * to hear others.
  */
-export function findingsOf(given: Evidence): Finding[] {
-  const evidence = withCodes(given)
+export function findingsOf(evidence: Evidence): Finding[] {
   const { identity } = evidence
   const found = [
     ...ofInterfaces(evidence),

@@ -1,7 +1,6 @@
 // The warning `outsider`: a node was found that cannot talk with this one because of the network
 // key.
 
-import { quotesKeyMismatch } from '../../../protocol/base/earlier-texts.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
 import type { ConnectionNotice, NodePart } from '../lifecycle/node-part.ts'
@@ -94,4 +93,9 @@ export class KeyMismatchWarning implements NodePart {
     this.#waiting = []
     for (const warning of warnings) this.#handlers.warn(warning)
   }
+}
+
+/** Whether a refusal is about the key. The ERROR of ZMTP has only a text, which names the rule. */
+function quotesKeyMismatch(reason: string): boolean {
+  return reason.includes('curve.md 4')
 }

@@ -57,11 +57,6 @@ export interface WatchingNode {
   surface(error: unknown): void
 }
 
-/**
- * The version to assume if a status names none. This is the only release that sends a status
- * without its version.
- */
-const VERSION_WITHOUT_FIELD = '0.4'
 const NOTHING = {
   uptimeMs: null,
   version: null,
@@ -203,7 +198,7 @@ export class StatusWatches {
       return { peer, state: this.#node.tellsStatus(peer.uuid) ? 'pending' : 'unknown', ...NOTHING }
     }
     const {
-      status: { wallMs: _, lyreVersion = VERSION_WITHOUT_FIELD, ...status },
+      status: { wallMs: _, lyreVersion = null, ...status },
       at,
     } = received
     const ms = Math.round(this.#node.now() - at)

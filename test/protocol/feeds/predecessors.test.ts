@@ -30,7 +30,7 @@ function batch(first: number, ms: number, isExact = true) {
 t.test('a query and its answer have the bytes of the grammar (feeds.md 10.2)', async (t) => {
   const hello = { type: 'hello', isReader: false, isKeeper: false, partBytesMax: 1 }
   for (const [message, hex] of [
-    [{ ...hello, answersQueries: true }, '01 08 01'],
+    [hello, '01 08 01'],
     [{ type: 'query', name: 'v', origin }, `06 0176 ${origin}`],
     [HANDLED, `07 0176 ${origin} 01 01016b 01 01${epoch}0008 010002 00`],
   ]) {

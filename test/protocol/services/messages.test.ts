@@ -153,7 +153,7 @@ t.test('a catalog has only what the grammar names (calls.md 1.1)', async (t) => 
   for (const wrong of [7, [null], [{ name: 1 }], many]) t.equal(travel(wrong), undefined)
 })
 
-t.test('a catalog says that each service takes exact data', async (t) => {
+t.test('a catalog says that each service takes exact data (calls.md 3.7)', async (t) => {
   const value = [{ name: 'lamp', methods: null }]
   const [head] = encodeCallMessage({ type: 'catalog', id: 0, roomBytes: 5, value })
   t.match(new TextDecoder().decode(head), '[{"name":"lamp","isExact":true,"methods":null}]')

@@ -31,7 +31,6 @@ t.test('only the name that was bound is accepted (names.md 3.1, 3.2)', async (t)
   }
 })
 
-t.test('a socket of an earlier release connects in both directions (names.md 3.3)', async (t) => {
-  t.ok(meet(plain(), binding('door')))
-  t.ok(meet(dialling('door'), plain()))
+t.test('a socket that names nothing is refused (names.md 3.2)', async (t) => {
+  t.throws(() => meet(plain(), binding('door')), { message: /another name/ })
 })

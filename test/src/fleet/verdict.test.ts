@@ -127,7 +127,6 @@ t.test('a failing loop excuses neither another error nor a loop like it', async 
   t.same(fails('deploy', loops('EIO'), loops('EIO')), [])
   t.same(fails('deploy', loops('EIO'), loops('TypeError')), ['problem'])
   t.same(fails('deploy', loops('EIO'), loops('EIO', 'EIO')), ['problem'])
-  t.same(fails('deploy', loops(undefined), loops('EIO')), [], 'a program of 0.7 tells no cause')
 })
 
 t.test('a deploy names a warning only if it is new', async (t) => {
@@ -232,18 +231,13 @@ t.test('code is the same, different or unknown', async (t) => {
   t.same(fails('status', {}, { a: { content: 'other' }, isRollingOut: true }), [])
 })
 
-t.test('copies with different secrets are named, and an old updater once', async (t) => {
+t.test('copies with different secrets are named', async (t) => {
   t.same(kindsIn({ b: { secretIds: { PIN: '2' } } }), ['secret-differs'])
+})
 
-  const old = { runs: undefined, secretIds: undefined }
+t.test('a secret is not unconfirmed on a machine that reports no runs', async (t) => {
   const secrets = { changed: [], unconfirmed: [{ machine: 'a', name: 'PIN' }] }
-  const { failures, warnings } = judge(
-    assess({ project }, sight({ a: old, b: old, secrets })),
-    'deploy',
-  )
-  t.same(failures, [])
-  t.same(warnings.length, 1)
-  t.match(describeFinding(warnings[0], project), / install a b\b/)
+  t.same(kindsIn({ a: { runs: undefined, secretIds: undefined }, secrets }), [])
 })
 
 t.test('a right that the file no longer gives is named with its remedy', async (t) => {
@@ -301,7 +295,6 @@ t.test(
 
 t.test('a replacement passes with the same code, or code that cannot be compared', async (t) => {
   t.same(kindsIn({}, replaced), [])
-  t.same(fails('install', {}, { b: { content: 'other', versions: undefined } }, replaced), [])
 })
 
 t.test('one of two replacements may crash until the other is installed', async (t) => {

@@ -35,9 +35,9 @@ function check(t: object, code: string, runtime: object = { node: '24.0.0' }, en
 }
 
 t.test('TypeScript is refused only for a Node.js that is known to be too old', async (t) => {
-  for (const old of [{ node: '20.19.0' }, { node: '22.17.1' }, { node: '23.5.0' }, { abi: '115' }])
+  for (const old of [{ node: '20.19.0' }, { node: '22.17.1' }, { node: '23.5.0' }])
     t.match(check(t, '', old), /^pi cannot run sensor. a.ts is TypeScript/)
-  for (const other of [{ node: '22.18.0' }, { node: '24.0.0' }, { abi: '127' }, {}])
+  for (const other of [{ node: '22.18.0' }, { node: '24.0.0' }, {}])
     t.equal(check(t, '', other), undefined)
 })
 

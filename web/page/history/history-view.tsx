@@ -98,7 +98,7 @@ function Archive(props: {
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
   const query = { feed: archive.feed, peer: archive.uuid, timeZone, ...timesOf(range) }
   const name = `${archive.feed}_${range.first}_${range.last}`
-  const { answer, isLimited } = useHistory(pageState, query, isUpToMonth(range) ? 'hour' : 'day')
+  const answer = useHistory(pageState, query, isUpToMonth(range) ? 'hour' : 'day')
 
   const setHidden = (writers: ReadonlySet<string>): void => {
     hidden = writers
@@ -111,7 +111,7 @@ function Archive(props: {
     <>
       <div class="choices">
         {picker}
-        <RangePicker range={range} isLimited={isLimited} choose={choose} />
+        <RangePicker range={range} choose={choose} />
       </div>
       <div class="scroll">
         <Downloads key={name} pageState={pageState} query={query} name={name} />
@@ -144,10 +144,9 @@ function useHistory(
   pageState: PageState,
   query: ArchiveRange,
   every: History['every'],
-): { readonly answer: History | string | undefined; readonly isLimited: boolean } {
+): History | string | undefined {
   const key = `${query.since} ${query.until}`
   const [last, setLast] = useState<{ key: string; answer: History | string }>()
-  const [isLimited, setLimited] = useState(false)
   const now = Date.now()
   const round = query.until > now ? Math.floor(now / REFRESH_MS) : 0
 
@@ -155,7 +154,6 @@ function useHistory(
     let isWanted = true
     pageState.requestNow<History>({ feedHistory: { ...query, every } }).then(
       (answer) => {
-        setLimited(answer.isLimited)
         if (isWanted) setLast({ key, answer })
       },
       ({ message }) => isWanted && setLast({ key, answer: message }),
@@ -165,5 +163,5 @@ function useHistory(
     }
   }, [key, round, pageState.isConnected])
 
-  return { answer: last?.key === key ? last.answer : undefined, isLimited }
+  return last?.key === key ? last.answer : undefined
 }

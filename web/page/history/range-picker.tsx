@@ -17,11 +17,9 @@ const TITLES = { day: 'Day', week: 'Week', month: 'Month', year: 'Year' } as con
 
 export function RangePicker(props: {
   readonly range: DayRange
-  /** Whether the logger gives at most a month. */
-  readonly isLimited: boolean
   readonly choose: (range: DayRange) => void
 }): VNode {
-  const { range, isLimited, choose } = props
+  const { range, choose } = props
   const today = dayAt(Date.now())
   const chooseUnit = (unit: Unit): void =>
     choose(rangeAround(unit, range.last < today ? range.last : today))
@@ -29,7 +27,7 @@ export function RangePicker(props: {
   return (
     <>
       <fieldset aria-label="Length of time">
-        {UNITS.filter((unit) => unit !== 'year' || !isLimited).map((unit) => (
+        {UNITS.map((unit) => (
           <button
             key={unit}
             type="button"

@@ -12,7 +12,7 @@ import type {
 } from '../../../src/libraries/feeds/archive/export-parts.ts'
 import { keysOf } from '../../../src/libraries/feeds/archive/summary-table.ts'
 import type { ExportCoverage } from '../../../src/libraries/feeds/types.ts'
-import { type History, type HistoryLine, type HistoryQuery, MONTH_MS } from '../../shared/feeds.ts'
+import type { History, HistoryLine, HistoryQuery } from '../../shared/feeds.ts'
 import { ExportFindings } from './export-findings.ts'
 
 /** More cells would take a phone too long to load and to draw. */
@@ -35,19 +35,12 @@ export async function readHistory(
   const rows: PackedRow[] = []
   let columns: readonly SummaryColumn[] = []
   let labels: readonly ColumnLabel[] = []
-  let isLimited = false
   let cellCount = 0
 
   const onCoverage = (coverage: ExportCoverage): void =>
     findings.callbacks.onCoverage?.(withTitles(coverage, labels, query.timeZone))
   const options = { ...query, ...findings.callbacks, onCoverage, signal }
   for await (const part of openExport(caller, options)()) {
-    if (part.fields) isLimited = !part.isDigested
-    if (isLimited && query.until - query.since > MONTH_MS) {
-      throw new UsageError(
-        'this logger runs an earlier Lyre, which gives at most a month: choose a shorter time, or update it',
-      )
-    }
     columns = part.columns ?? columns
     labels = part.labels ?? labels
     for (const row of part.rows ?? []) {
@@ -63,7 +56,6 @@ export async function readHistory(
   const places = new Map(starts.map((since, index) => [since, index]))
   return {
     every: query.every,
-    isLimited,
     times,
     writers: [...new Set(rows.map(([, , writer]) => writer))],
     fields: columns.flatMap((column, index) => {

@@ -21,9 +21,7 @@ import type * as Services from '../../services/index.ts'
 import { OpenFeed } from '../feed.ts'
 import type { Feed } from '../types.ts'
 import { savedNameOf } from './archive-ids.ts'
-import { writerNameOf } from './entry-table.ts'
-import { ExportDigest } from './export-digest.ts'
-import { type ArchiveQuery, checkEvery, type ExportPart, RETIRED_MS } from './export-parts.ts'
+import { type ArchiveQuery, checkEvery, type ExportPart } from './export-parts.ts'
 import { readFolder } from './folder-export.ts'
 import { SummaryTurn } from './summary-turn.ts'
 
@@ -107,34 +105,10 @@ async function findPending({ lyre, signal }: Scope, feed: Feed): Promise<Pending
 }
 
 /**
- * Asks the logger of a feed. One of release 0.7 sends only entries, so this side adds them up.
+ * Asks the logger of a feed.
  * @throws UsageError if several loggers serve the feed; the errors of a call.
  */
 export async function* askLogger(
-  lyre: Lyre,
-  feed: string,
-  query: ArchiveQuery,
-  options: Services.UseOptions,
-): AsyncGenerator<ExportPart> {
-  let digest: ExportDigest | undefined
-  for await (const part of callLogger(lyre, feed, query, options)) {
-    if (part.fields && !part.isDigested) digest = new ExportDigest(part.fields, query)
-    if (part.absent) digest?.addWriter(part.absent.writer)
-    yield digest && part.entries ? digest.addEntries(part.entries) : part
-  }
-  if (digest === undefined) return
-
-  if (query.every && Number.isFinite(query.since)) {
-    const before = { since: query.since - RETIRED_MS, until: query.since }
-    for await (const { entries = [] } of callLogger(lyre, feed, before, options)) {
-      for (const entry of entries) digest.addWriter(writerNameOf(entry))
-      yield {}
-    }
-  }
-  yield* digest.finish(lyre.clock.wall())
-}
-
-async function* callLogger(
   lyre: Lyre,
   feed: string,
   query: ArchiveQuery,

@@ -56,8 +56,8 @@ export type PackedRow = readonly [
 /** An export is a series of these. `fields` comes first, and `columns` before any `rows`. */
 export interface ExportPart {
   readonly fields?: readonly FieldPath[]
-  /** Comes with `fields` if the source itself gives the coverage and the summary. */
-  readonly isDigested?: boolean
+  /** Comes with `fields`. Without it, some readers would add up the summary again. */
+  readonly isDigested?: true
   /** Comes with `fields` from a logger. */
   readonly labels?: readonly ColumnLabel[]
   readonly entries?: readonly SavedEntry[]

@@ -62,8 +62,7 @@ export async function saveFeedWith(
     const serving = serves ? await serveArchive(lyre, feed, folder) : undefined
     const isRewound = from !== undefined && from !== 'now'
     await archive.load(bytesMax, { isRewound, isNewReader: feed.readerName === undefined })
-    // An application may pass a wrapper of the feed that has only read().
-    feed.on?.('gap', handleGap)
+    feed.on('gap', handleGap)
     await feed.read(
       handlerOf((entries, addressing, refused) => archive.save(entries, addressing, refused)),
       { ...ARCHIVE_OPTIONS, signal, from, orderWaitMs, idleMs, revoked },
@@ -71,7 +70,7 @@ export async function saveFeedWith(
     await archive.save([])
     serving?.close()
   } finally {
-    feed.off?.('gap', handleGap)
+    feed.off('gap', handleGap)
     await archive.close()
     lock.release()
     busy.delete(folder)

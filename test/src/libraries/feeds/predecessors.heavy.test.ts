@@ -250,8 +250,7 @@ t.test('memory, peek, from and saveFeed() also read delivered commands', async (
   t.same((await valve(farm, 'd')).values, [1, 2, 3, 4], 'a rewind outlasts a restart')
 
   const { lyre, feed } = await farm.open('e', {}, VALVE)
-  const wrapper = { read: (handler, options) => feed.read((it) => handler(it), { ...options }) }
-  await farm.until(saveFeed(lyre, wrapper, { to: '/saved', idleMs: 1_000 }))
+  await farm.until(saveFeed(lyre, feed, { to: '/saved', idleMs: 1_000 }))
   const text = Buffer.from(farm.disk('e').readFile('/saved/00000001.ndjson')).toString()
   t.equal(text.trim().split('\n').length, 4)
 })

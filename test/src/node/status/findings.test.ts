@@ -9,6 +9,7 @@ import type { PeerDiagnostics } from '../../../../protocol/index.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import type { NetworkInterface } from '../../../../src/host/host.ts'
 import type { BeaconDiagnostics } from '../../../../src/node/discovery/beacon-diagnostics.ts'
+import { failureCodeOf } from '../../../../src/node/discovery/failure-codes.ts'
 import type { GossipDiagnostics } from '../../../../src/node/discovery/gossip-discovery.ts'
 import { chooseInterfaces } from '../../../../src/node/discovery/interfaces.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
@@ -101,7 +102,7 @@ function summary(evidence: Evidence): string[] {
 
 function failing(error: string, msAgo = 500, own = 0): BeaconDiagnostics {
   const at = { name: 'eth0', address: '10.1.0.7', to: '10.1.255.255' }
-  const failures = [{ ...at, count: 10, error, msAgo }]
+  const failures = [{ ...at, count: 10, error, code: failureCodeOf(error), msAgo }]
   return beacons({ own }, { sendErrors: 10, lastError: error, failures })
 }
 
@@ -145,7 +146,6 @@ const secure = beacons({ secure: 9 })
 const silent = { alive: heard('10.1.0.9', 60_000), own: heard('10.1.0.7') }
 /** What is broken, the evidence, the expected finding, and words that its texts must contain. */
 const PRESENT = [peer({ state: 'entered' })]
-const REFUSED = { 'refused: curve.md 4.1': 3 }
 const SET_UPS: readonly [string, Evidence, string, RegExp][] = [
   [
     'nobody',
@@ -205,7 +205,7 @@ const SET_UPS: readonly [string, Evidence, string, RegExp][] = [
     /lyre pair on the machine with the newer key, lyre pair --join on the other/,
   ],
   ['open', node({ beacon: beacons({ open: 2 }) }), 'problem open-neighbours', /2 .*not encrypt/],
-  ['no beacons', node({ counters: REFUSED }), 'note other-key', /3 connections were refused/],
+  ['no beacons', node({ keyMismatchCount: 3 }), 'note other-key', /3 connections were refused/],
   ['subnet', node({ beacon: beacons({ foreign: 3 }) }), 'warning foreign-network', /netmask/],
   ['copy', node({ beacon: beacons({ impostor: 3 }) }), 'problem duplicate-uuid', /copy/],
   ['version', node({ beacon: beacons({ otherVersion: 3 }) }), 'warning other-version', /version 1/],
@@ -239,7 +239,15 @@ const SET_UPS: readonly [string, Evidence, string, RegExp][] = [
   ],
   [
     'no node listens there',
-    node({ peers: [peer({ state: 'discovered', unreachable: 'closed before the handshake' })] }),
+    node({
+      peers: [
+        peer({
+          state: 'discovered',
+          unreachable: 'closed before the handshake',
+          unreachableCode: 'handshake-lost',
+        }),
+      ],
+    }),
     'problem peer-unreachable',
     /CURVE/,
   ],
@@ -534,7 +542,7 @@ t.test('an unreadable list of interfaces has a finding with a remedy', (t) => {
     ['EAFNOSUPPORT', 0, [], 'warning', /AF_NETLINK/],
     ['EAFNOSUPPORT', 0, ['10.1.0.7'], 'note', /AF_NETLINK/],
   ] as const) {
-    const unlisted = { count: 3, error, msAgo }
+    const unlisted = { count: 3, error, code: failureCodeOf(error), msAgo }
     const choice = { ...chooseInterfaces([LO, ETH0], wanted), unlisted }
     const found = findingsOf(node({ interface: choice })).find(
       ({ code }) => code === 'interfaces-unlisted',
@@ -641,7 +649,11 @@ t.test('a node that has crashed is not taken for one behind a firewall', async (
   const former = { state: 'discovered', unreachable: 'connect ECONNREFUSED', epoch: 1 }
   t.notOk(isBlamed(peer({ ...former, beaconMsAgo: 5_000 })))
   t.ok(isBlamed(peer({ ...former, beaconMsAgo: 500 })), 'its beacons say that it runs')
-  const replaced = peer({ state: 'discovered', unreachable: 'another peer is at its endpoint' })
+  const replaced = peer({
+    state: 'discovered',
+    unreachable: 'another peer is at its endpoint',
+    unreachableCode: 'endpoint-taken',
+  })
   t.notOk(isBlamed(replaced, peer({ state: 'entered' })))
 })
 
