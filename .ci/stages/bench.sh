@@ -20,7 +20,7 @@ fi
 catch_up
 plain 400 npm run bench -- --gate
 # That has compiled the benchmarks.
-bench=(node dist-tools/bench/bench.js)
+bench=(node dist-tools/bench/tools/bench/bench.js)
 plain 200 "${bench[@]}" --case whisper --size 100 --rounds 1 --rival "$rivals"
 plain 300 "${bench[@]}" --case aged,collections,launch --rounds 1 --rival net
 plain 300 "${bench[@]}" --case whisper-freed,roundtrip-freed,roundtrip-sealed,meeting-sealed --size 102400 --rounds 1 --rival libzmq

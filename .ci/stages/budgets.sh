@@ -6,6 +6,6 @@ debian git iproute2
 # This also compiles the tool.
 on_newest plain 300 npm run budgets -- commits
 # Counts hold for one version of Node.js.
-PATH=$(path_with_node "$oldest_node") plain 600 node dist-tools/budgets/budgets.js cost
+PATH=$(path_with_node "$oldest_node") plain 600 node dist-tools/budgets/tools/budgets/budgets.js cost
 # A simulated run is the same on each version, and the newest is the fastest.
-on_newest plain 600 node dist-tools/budgets/budgets.js behaviour
+on_newest plain 600 node dist-tools/budgets/tools/budgets/budgets.js behaviour

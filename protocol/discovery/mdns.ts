@@ -7,8 +7,6 @@ import { WireError } from '../base/errors.ts'
 
 /** The UDP port of multicast DNS. */
 export const MDNS_PORT = 5353
-/** The IPv4 group of multicast DNS. Routers do not forward it. */
-export const MDNS_MULTICAST = '224.0.0.251'
 /** The service type of all ZRE nodes (mdns.md 2.1). */
 export const MDNS_SERVICE = '_zre._tcp.local'
 /** A question for this name asks for all services. */

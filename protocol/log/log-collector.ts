@@ -397,7 +397,6 @@ export class LogCollector {
 
   /**
    * A batch arrived over the session with a peer (log.md 7).
-   * @internal
    */
   handleBatch(peer: LoggingPeer, batch: LogBatch, instant: Instant): void {
     const { now } = instant
@@ -430,7 +429,6 @@ export class LogCollector {
 
   /**
    * Resets duplicate detection, so that records that are sent again are emitted again.
-   * @internal
    */
   forgetRecords(): void {
     for (const { runs } of this.#nodes.values()) for (const { levels } of runs) levels.clear()

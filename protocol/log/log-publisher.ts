@@ -84,7 +84,6 @@ const V2 = 2
 
 /** The log of one node, from one start to the next. */
 export class LogPublisher {
-  /** @internal */
   readonly run: OwnRun
   #level: number
   readonly #options: LogPublisherOptions

@@ -21,14 +21,9 @@ export type ConnectionChange =
       readonly address: string
       /** Whether the peer answers ZMTP PINGs. */
       readonly answers: boolean
-      /**
-       * For an accepted connection: the sequence after which an older version of Lyre wants to
-       * resume. This node refuses such requests.
-       */
-      readonly sequence: number | undefined
       /** This node's own address on the connection, if known. */
       readonly localAddress?: string
-      readonly contact?: SessionOffer | undefined
+      readonly session?: SessionOffer | undefined
       /** The device key that the other side has proved. */
       readonly claim?: Claim | undefined
     }
@@ -55,7 +50,7 @@ export type ConnectionChange =
       readonly address?: string
     }
   | {
-      readonly type: 'measured'
+      readonly type: 'pong'
       readonly roundTripMs: number
       /**
        * The mailbox position at which the PING was sent, if the caller knows it more exactly than
@@ -128,11 +123,11 @@ export interface Trace {
 /** The data that a new connection needs to resume the session of an earlier one. */
 export interface Continuation {
   /** Messages that were written and may not have been read. */
-  readonly kept: ResendableMessages
+  readonly resendable: ResendableMessages
   /** How many messages this node has received from the peer. */
   readonly received: number
-  /** Set if the messages in `kept` did not get through over earlier connections. */
-  readonly jam?: StallReport | undefined
+  /** Set if the messages in `resendable` did not get through over earlier connections. */
+  readonly stall?: StallReport | undefined
 }
 
 /** A task for the caller, or an event for the application. Handle all effects in order. */
@@ -141,23 +136,21 @@ export type Effect =
       readonly type: 'dial'
       readonly connection: ConnectionId
       readonly endpoint: string
-      /** Always undefined. In earlier versions, the sequence after which the connection resumed. */
-      readonly sequence: number | undefined
       readonly continues?: Continuation | undefined
     }
   /**
-   * `write`: the mailbox has messages. `hold`, `resume`: stop and restart reading. `measure`: send
-   * a PING. `share`: write the mailbox to this accepted connection from now on, skipping the
+   * `write`: the mailbox has messages. `hold`, `resume`: stop and restart reading. `zmtp-ping`:
+   * send a PING. `share`: write the mailbox to this accepted connection from now on, skipping the
    * messages that the peer already has.
    */
   | {
-      readonly type: 'write' | 'hold' | 'resume' | 'measure' | 'share'
+      readonly type: 'write' | 'hold' | 'resume' | 'zmtp-ping' | 'share'
       readonly connection: ConnectionId
     }
   | { readonly type: 'close'; readonly connection: ConnectionId; readonly reason: string }
-  /** Send this ZMTP command for indirect heartbeats. Emitted only for peers with `keepsRoll`. */
+  /** Send this ZMTP command for indirect heartbeats. Emitted only for Lyre peers. */
   | {
-      readonly type: 'roll'
+      readonly type: 'heartbeat-list'
       readonly connection: ConnectionId
       readonly command: HeartbeatListRequest | HeartbeatList
     }

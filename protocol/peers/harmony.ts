@@ -285,7 +285,7 @@ export class Harmony {
     if (peer !== undefined) this.#handlePeerConnection(peer, connection, change)
     else if (change.type === 'up' && isAccepted(connection))
       handleInbound(state, connection, change)
-    else if (change.type !== 'up' && change.type !== 'measured')
+    else if (change.type !== 'up' && change.type !== 'pong')
       this.#handlePendingLoss(connection, change)
     this.#applyExitsAndEntries()
   }
@@ -299,8 +299,8 @@ export class Harmony {
     if (change.type === 'up') {
       if (peer.outbound.state === 'dialling')
         handleReached(state, peer, peer.outbound.connection, change)
-    } else if (change.type === 'measured') {
-      if (connection === peer.outboundId) this.#handleMeasured(peer, change)
+    } else if (change.type === 'pong') {
+      if (connection === peer.outboundId) this.#handlePong(peer, change)
     } else {
       handleLoss(state, peer, connection, change)
     }
@@ -323,13 +323,13 @@ export class Harmony {
   }
 
   /** A peer answered a PING, so it has read everything that was written before it. */
-  #handleMeasured(
+  #handlePong(
     peer: PeerRecord,
     {
       roundTripMs: measuredMs,
       mark,
       incomingBytes = 0,
-    }: ConnectionChange & { readonly type: 'measured' },
+    }: ConnectionChange & { readonly type: 'pong' },
   ): void {
     const state = this.#state
     const roundTripMs = Math.min(measuredMs, state.clock.awakeMs)
@@ -515,23 +515,6 @@ export class Harmony {
     signal?: Withdrawal,
     tag?: SendTag,
     sender?: string,
-  ): number
-  /** @deprecated Pass a `SendTag`. */
-  whisper(
-    uuid: Uuid,
-    content: Frames,
-    now: number,
-    signal?: Withdrawal,
-    work?: object,
-    sender?: string,
-  ): number
-  whisper(
-    uuid: Uuid,
-    content: Frames,
-    now: number,
-    signal?: Withdrawal,
-    tag?: SendTag,
-    sender?: string,
   ): number {
     const state = this.#begin(now)
     const count = whisper(state, state.peers.get(uuid), content, signal, tag, sender)
@@ -543,9 +526,6 @@ export class Harmony {
    * `tag` and `sender` are those of whisper().
    * @returns how many peers get the message. The node need not be in the group.
    */
-  shout(group: string, content: Frames, now: number, tag?: SendTag, sender?: string): number
-  /** @deprecated Pass a `SendTag`. */
-  shout(group: string, content: Frames, now: number, work?: object, sender?: string): number
   shout(group: string, content: Frames, now: number, tag?: SendTag, sender?: string): number {
     const count = shout(this.#begin(now), group, content, tag, sender)
     if (this.#state.endings.size > 0) this.#applyExitsAndEntries()
@@ -696,9 +676,9 @@ export class Harmony {
     return this.#state.peers.get(uuid)?.claim
   }
 
-  /** Whether a peer answers status requests. */
-  tellsStatus(uuid: Uuid): boolean {
-    return this.#state.peers.get(uuid)?.resumption.tellsStatus === true
+  /** Whether a peer is a Lyre node. Only those answer status requests. */
+  isLyre(uuid: Uuid): boolean {
+    return this.#state.peers.get(uuid)?.resumable === true
   }
 
   /** The stalled sessions, whose messages do not get through (harmony.md 5.18). */
@@ -739,7 +719,6 @@ export class Harmony {
 
   /**
    * When the next member of a group counts as paused, which changes congested() without any input.
-   * @internal
    */
   nextPauseAt(group: string, now: number): number {
     const { clock, confirmations, sweepAt } = this.#state
@@ -762,28 +741,19 @@ export class Harmony {
     return this.peerCount(group) > 0
   }
 
-  /**
-   * Whether a sender has to wait for its turn before it sends more to a peer (links.md 5).
-   * @internal
-   */
+  /** Whether a sender has to wait for its turn before it sends more to a peer (links.md 5). */
   mustWait(uuid: Uuid, sender: Sender): boolean {
     const peer = this.#state.peers.get(uuid)
     return peer?.present === true && mustWait(peer, sender)
   }
 
-  /**
-   * Whether even small messages to a peer have to wait (links.md 5.4).
-   * @internal
-   */
+  /** Whether even small messages to a peer have to wait (links.md 5.4). */
   isNearLimit(uuid: Uuid): boolean {
     const peer = this.#state.peers.get(uuid)
     return peer?.present === true && isNearLimit(peer)
   }
 
-  /**
-   * The first long queue to which the program has kept adding messages (links.md 7).
-   * @internal
-   */
+  /** The first long queue to which the program has kept adding messages (links.md 7). */
   get longQueue(): LongQueue | undefined {
     return this.#state.longQueues.first
   }
@@ -841,10 +811,10 @@ export class Harmony {
     // A peer that never dialled us has no token of its own, so use the token of the connection that
     // we dialled.
     const token =
-      peer?.resumption.token ?? (peer?.hasValidHello ? peer.mailbox.kept?.token : undefined)
+      peer?.resumption.token ?? (peer?.hasValidHello ? peer.mailbox.resendable?.token : undefined)
     if (peer !== undefined && token !== undefined) {
       const stall = stalledSessions.claimFor(peer, now)
-      return { token, received: peer.resumption.received, ...(stall && { jam: stall }) }
+      return { token, received: peer.resumption.received, ...(stall && { stall }) }
     }
     const unheard = pendingConnections.tokenOf(uuid)
     return unheard === undefined ? undefined : { token: unheard, received: 0 }
@@ -894,7 +864,7 @@ export class Harmony {
       if (peer.isUp) {
         // Peers that have not sent a HELLO get none of the waiting messages.
         if (!peer.present) peer.mailbox.clear()
-        peer.mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
+        peer.mailbox.push({ type: 'goodbye', bytes: 0, referenceCount: 0 })
         write(state, peer)
       } else {
         discardMessages(state, peer)
@@ -931,77 +901,5 @@ export class Harmony {
   /** When to call handleTimeout(); Infinity if nothing waits. */
   pollTimeout(): number {
     return this.#state.clock.toCaller(this.#state.wakeAt)
-  }
-
-  // Earlier names, kept so that existing programs continue to work.
-
-  /** @deprecated Use `handleConnection()`. */
-  handleLink(connection: ConnectionId, change: ConnectionChange, now: number): void {
-    this.handleConnection(connection, change, now)
-  }
-
-  /** @deprecated Use `handleHeartbeatList()`. */
-  handleRoll(
-    connection: ConnectionId,
-    command: HeartbeatListRequest | HeartbeatList,
-    now: number,
-  ): void {
-    this.handleHeartbeatList(connection, command, now)
-  }
-
-  /** @deprecated Use `sessionWith()`. */
-  contactWith(uuid: Uuid): KnownSession | undefined {
-    return this.sessionWith(uuid)
-  }
-
-  /** @deprecated Use `stalledSessions()`. */
-  jams(): StalledSession[] {
-    return this.stalledSessions()
-  }
-
-  /** @deprecated Use `locationOf()`. */
-  placeOf(uuid: Uuid): string | undefined {
-    return this.locationOf(uuid)
-  }
-
-  /** @deprecated Use `lastDeliveries.askForeignPeers()`. */
-  askForeign(): void {
-    this.lastDeliveries.askForeignPeers()
-  }
-
-  /** @deprecated Use `lastDeliveries.isReadyForGoodbye`, which is the opposite. */
-  get awaited(): boolean {
-    return !this.lastDeliveries.isReadyForGoodbye
-  }
-
-  /** @deprecated Use `lastDeliveries.watchDelivery()`. */
-  watchDelivery(): () => boolean {
-    return this.lastDeliveries.watchDelivery()
-  }
-
-  /** @deprecated Use `lastDeliveries.trackLastSend()`. */
-  markWork(uuid: Uuid, work: object): void {
-    this.lastDeliveries.trackLastSend(uuid, work as SendTag)
-  }
-
-  /** @deprecated Use `requestConfirmations()` and `watchUnconfirmed()` of `lastDeliveries`. */
-  watchWork(ignored?: object): () => { readonly name: string; readonly work: object }[] {
-    this.lastDeliveries.requestConfirmations(ignored as SendTag | undefined)
-    const unconfirmed = this.lastDeliveries.watchUnconfirmed(ignored as SendTag | undefined)
-    return () => unconfirmed().map(({ name, tag }) => ({ name, work: tag }))
-  }
-
-  /** @deprecated Use `lastDeliveries.listUnsent()`. */
-  unsentWork(
-    isFlushed: (connection: ConnectionId, unreadBytes: number) => boolean,
-    ignored?: object,
-  ): { readonly name: string; readonly work: object }[] {
-    const unsent = this.lastDeliveries.listUnsent(isFlushed, ignored as SendTag | undefined)
-    return unsent.map(({ name, tag }) => ({ name, work: tag }))
-  }
-
-  /** @deprecated Use `lastDeliveries.sayGoodbye()`. */
-  sayGoodbye(callees: ReadonlySet<Uuid>): void {
-    this.lastDeliveries.sayGoodbye(callees)
   }
 }

@@ -25,7 +25,6 @@ export interface UnconfirmedSend {
 export class LastDeliveries {
   readonly #state: PeerMachineState
 
-  /** @internal */
   constructor(state: PeerMachineState) {
     this.#state = state
   }
@@ -40,10 +39,7 @@ export class LastDeliveries {
     this.#state.peers.get(uuid)?.mailbox.trackLastSend(tag)
   }
 
-  /**
-   * The position behind the last message to a peer, for a later call of handleRead().
-   * @internal
-   */
+  /** The position behind the last message to a peer, for a later call of handleRead(). */
   positionOf(uuid: Uuid): QueuePosition | undefined {
     const mailbox = this.#state.peers.get(uuid)?.mailbox
     return mailbox && { uuid, contents: mailbox.contentCount, bytes: mailbox.inFlight.endPosition }
@@ -52,7 +48,6 @@ export class LastDeliveries {
   /**
    * A peer has answered the message that ends at this position, for example with the reply to a
    * call. So it has read all earlier messages too, and an exit cannot lose them (harmony.md 6.11).
-   * @internal
    */
   handleRead(position: QueuePosition): void {
     this.#state.peers.get(position.uuid)?.mailbox.handleRead(position)
@@ -63,7 +58,6 @@ export class LastDeliveries {
   /**
    * Sends the shouts with the policy `keep-latest` that still wait for their turn, because no later
    * turn will come (links.md 6.4). Harmony.stop() and sayGoodbye() do that too.
-   * @internal
    */
   sendWaitingShouts(): void {
     sendAllLatest(this.#state)
@@ -159,8 +153,8 @@ export class LastDeliveries {
       if (!isUp || !hasNamedInbox) continue
       if (callees.has(uuid) && mailbox.unconfirmed > 0) {
         const content = [NO_BYTES]
-        mailbox.push({ type: 'shout', group: EXIT_GROUP, content, bytes: 0, holders: 0 })
-      } else mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
+        mailbox.push({ type: 'shout', group: EXIT_GROUP, content, bytes: 0, referenceCount: 0 })
+      } else mailbox.push({ type: 'goodbye', bytes: 0, referenceCount: 0 })
     }
   }
 }

@@ -154,11 +154,6 @@ export class OwnValues {
       if (!reader.held.has(key)) this.#markChanged(uuid, reader, key)
   }
 
-  /** @deprecated Use `handleSubscriptions()`. */
-  handleWishes(uuid: Uuid): void {
-    this.handleSubscriptions(uuid)
-  }
-
   /**
    * The messages that bring a peer up to date. Send them at once and in this order: deletions go
    * first, so that the peer never holds more values than we have.

@@ -9,14 +9,14 @@ import { Reader, Writer } from '../base/bytes.ts'
  * to that heartbeat list.
  */
 export interface HeartbeatListRequest {
-  readonly type: 'roll-call'
+  readonly type: 'heartbeat-list-request'
   /** The digest of the last heartbeat list that the receiver sent, or 0. */
   readonly digest: number
 }
 
 /** The nodes that have lately asked the sender for its heartbeat list. */
 export interface HeartbeatList {
-  readonly type: 'roll'
+  readonly type: 'heartbeat-list'
   /** Every listed node has asked for the heartbeat list within this time. */
   readonly freshMs: number
   /** The sum of all ids, modulo 2^32. */
@@ -34,7 +34,7 @@ export const HEARTBEAT_IDS_MAX = 4_000
 /** The data of the command, without its name. */
 export function encodeHeartbeatCommand(command: HeartbeatListRequest | HeartbeatList): Uint8Array {
   const writer = new Writer().u32(command.digest)
-  if (command.type === 'roll-call') return writer.finish()
+  if (command.type === 'heartbeat-list-request') return writer.finish()
   writer.u32(command.freshMs)
   for (const id of command.ids) writer.u32(id)
   return writer.finish()
@@ -42,13 +42,13 @@ export function encodeHeartbeatCommand(command: HeartbeatListRequest | Heartbeat
 
 /** @returns undefined if the data is too short. */
 export function decodeHeartbeatCommand(
-  type: 'roll-call' | 'roll',
+  type: 'heartbeat-list-request' | 'heartbeat-list',
   data: Uint8Array,
 ): HeartbeatListRequest | HeartbeatList | undefined {
-  if (data.length < (type === 'roll' ? 8 : 4)) return undefined
+  if (data.length < (type === 'heartbeat-list' ? 8 : 4)) return undefined
   const reader = new Reader(data, 'zmtp.md 9.2')
   const digest = reader.u32()
-  if (type === 'roll-call') return { type, digest }
+  if (type === 'heartbeat-list-request') return { type, digest }
   const freshMs = reader.u32()
   const length = Math.floor(reader.left / 4)
   return { type, freshMs, digest, ids: Array.from({ length }, () => reader.u32()) }

@@ -1,5 +1,5 @@
 // The NULL mechanism, extended for Lyre: both sides agree whether a connection resumes their
-// session ("session"). They prove that they know its token, which was sent only on the first
+// session. They prove that they know its token, which was sent only on the first
 // connection. Other nodes see plain NULL.
 // Spec: zmtp.md 8.
 
@@ -23,7 +23,7 @@ const PROGRESS_PROPERTY = 'X-Lyre-Progress'
 /**
  * The property by which a side offers to answer requests for its heartbeat list (zmtp.md 9.1).
  */
-const ROLL_PROPERTY = 'X-Lyre-Roll'
+const HEARTBEAT_LIST_PROPERTY = 'X-Lyre-Roll'
 /**
  * The property by which a side offers to answer status requests, and reports a stalled session
  * (zmtp.md 10).
@@ -48,7 +48,7 @@ export interface KnownSession {
   /** How many messages of the other side arrived. */
   readonly received: number
   /** Set if the messages of this side do not get through. */
-  readonly jam?: StallReport | undefined
+  readonly stall?: StallReport | undefined
 }
 
 /** The result of the handshake. */
@@ -94,7 +94,7 @@ export class DiallingMechanism implements Mechanism {
     this.#session = session
     this.#token = random(TOKEN_BYTES)
     this.#offer = session && offerOf(random(NONCE_BYTES), session.received)
-    const others = propertiesOf(this.#offer ?? this.#token, session?.jam)
+    const others = propertiesOf(this.#offer ?? this.#token, session?.stall)
     this.#null = new NullMechanism({ socketType: 'DEALER', identity, others })
   }
 
@@ -136,7 +136,7 @@ export class DiallingMechanism implements Mechanism {
 
 /** The options for connections that others dial. */
 export interface AcceptingOptions extends DiallingOptions {
-  readonly contactWith: (uuid: Uuid) => KnownSession | undefined
+  readonly sessionWith: (uuid: Uuid) => KnownSession | undefined
 }
 
 /**
@@ -200,12 +200,12 @@ export class AcceptingMechanism implements Mechanism {
     }
     if (offer.length !== OFFER_BYTES) return undefined
     this.#isWaiting = true
-    const { prove, random, contactWith: sessionWith } = this.#options
+    const { prove, random, sessionWith } = this.#options
     const uuid = decodeIdentity(peer.get('identity') ?? NO_BYTES)
     const session = uuid === undefined ? undefined : sessionWith(uuid)
     if (session === undefined) return NO_BYTES
     const { token, received } = session
-    this.#stall = session.jam
+    this.#stall = session.stall
     const ours = offerOf(random(NONCE_BYTES), received)
     const key = octetsOf(token)
     this.#expected = prove(key, proofText('mailbox', offer, ours))
@@ -215,22 +215,10 @@ export class AcceptingMechanism implements Mechanism {
   }
 }
 
-/**
- * The capabilities that the other side announces in its handshake, and the stall that it reports.
- */
-export function promisesOf(metadata: Metadata): {
-  readonly reportsProgress: boolean
-  readonly keepsRoll: boolean
-  readonly tellsStatus: boolean
-  readonly jam: StallReport | undefined
-} {
+/** The stall that the other side reports in its handshake. */
+export function stallReportOf(metadata: Metadata): StallReport | undefined {
   const status = metadata.get(STATUS_PROPERTY.toLowerCase())
-  return {
-    reportsProgress: metadata.has(PROGRESS_PROPERTY.toLowerCase()),
-    keepsRoll: metadata.has(ROLL_PROPERTY.toLowerCase()),
-    tellsStatus: status !== undefined,
-    jam: status && decodeStallReport(status),
-  }
+  return status && decodeStallReport(status)
 }
 
 function propertiesOf(
@@ -240,7 +228,7 @@ function propertiesOf(
   return new Map([
     [SESSION_PROPERTY, session],
     [PROGRESS_PROPERTY, NO_BYTES],
-    [ROLL_PROPERTY, NO_BYTES],
+    [HEARTBEAT_LIST_PROPERTY, NO_BYTES],
     [STATUS_PROPERTY, encodeStallReport(stall)],
   ])
 }

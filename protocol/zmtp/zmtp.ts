@@ -312,11 +312,6 @@ export class ZmtpConnection {
       this.#deadline = now + (this.#ttlMs ?? this.#limits.handshakeTimeoutMs)
   }
 
-  /** @deprecated Use `restartDeadline()`. */
-  excuse(now: number): void {
-    this.restartDeadline(now)
-  }
-
   /**
    * Closes the connection if the handshake is late, or if nothing arrived within the TTL of the
    * other side.
@@ -442,7 +437,7 @@ export class ZmtpConnection {
    */
   sendHeartbeatCommand(command: HeartbeatListRequest | HeartbeatList): void {
     this.#writer().command(
-      command.type === 'roll' ? ROLL : ROLL_CALL,
+      command.type === 'heartbeat-list' ? ROLL : ROLL_CALL,
       encodeHeartbeatCommand(command),
     )
   }
@@ -478,26 +473,6 @@ export class ZmtpConnection {
   /** The unconfirmed messages, each as its frames. */
   messagesToResend(): Iterable<readonly Uint8Array[]> {
     return this.#output?.messagesToResend() ?? []
-  }
-
-  /** @deprecated Use `sendHeartbeatCommand()`. */
-  sendRoll(command: HeartbeatListRequest | HeartbeatList): void {
-    this.sendHeartbeatCommand(command)
-  }
-
-  /** @deprecated Use `startResendBuffer()`. */
-  keep(): void {
-    this.startResendBuffer()
-  }
-
-  /** @deprecated Use `resendBytes`. */
-  get keptBytes(): number {
-    return this.resendBytes
-  }
-
-  /** @deprecated Use `messagesToResend()`. */
-  keptMessages(): Iterable<readonly Uint8Array[]> {
-    return this.messagesToResend()
   }
 
   /**
@@ -751,9 +726,10 @@ export class ZmtpConnection {
     } else if (this.#publishes) {
       return subscriptionInCommand(body, this.#limits.topicBytesMax)
     } else if (this.#socketType === 'ROUTER' || this.#socketType === 'DEALER') {
-      if (begins(body, ROLL)) return decodeHeartbeatCommand('roll', body.subarray(ROLL.length))
+      if (begins(body, ROLL))
+        return decodeHeartbeatCommand('heartbeat-list', body.subarray(ROLL.length))
       if (begins(body, ROLL_CALL))
-        return decodeHeartbeatCommand('roll-call', body.subarray(ROLL_CALL.length))
+        return decodeHeartbeatCommand('heartbeat-list-request', body.subarray(ROLL_CALL.length))
     }
     return undefined
   }

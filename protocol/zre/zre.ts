@@ -112,12 +112,6 @@ const GROUP_LIMIT = { bytesMax: TEXT_BYTES_MAX, rule: 'zre.md 2.6' }
 const VALUE_LIMIT = { bytesMax: HEADER_VALUE_BYTES_MAX, rule: 'zre.md 2.6' }
 
 /**
- * The READY property with which an earlier version of Lyre asks to resume after a lost connection
- * (zre.md 2.10).
- */
-export const SEQUENCE_PROPERTY = 'X-ZRE-Sequence'
-
-/**
  * The ZMTP identity that the dialling side (DEALER) sends: the byte 1, and then the uuid. Lyre also
  * sends it as the accepting side (ROUTER) (zre.md 2.1).
  */
@@ -128,20 +122,6 @@ export function encodeIdentity(uuid: Uuid): Uint8Array {
 /** The uuid in an identity, or undefined if the identity is not one of a ZRE node. */
 export function decodeIdentity(identity: Uint8Array): Uuid | undefined {
   return identity.length === 17 && identity[0] === 1 ? bytesToUuid(identity.subarray(1)) : undefined
-}
-
-/** The value of SEQUENCE_PROPERTY: two bytes. */
-export function encodeSequence(sequence: number): Uint8Array {
-  const value = new Uint8Array(2)
-  value[0] = sequence >>> 8
-  value[1] = sequence
-  return value
-}
-
-/** The sequence after which a mailbox continues, or undefined if the property is missing. */
-export function decodeSequence(value: Uint8Array | undefined): number | undefined {
-  if (value?.length !== 2) return undefined
-  return (value[0] as number) * 0x100 + (value[1] as number)
 }
 
 /** Whether this is the header frame of a WHISPER or SHOUT. */

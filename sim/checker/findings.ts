@@ -2,18 +2,13 @@
 
 import type { SimulatedNode } from '../world/history.ts'
 
-/**
- * The ids of the invariants. docs/internals.md describes the checked ones. The unchecked ids stay
- * in the type for compatibility.
- */
+/** The ids of the invariants, which docs/internals.md describes. */
 export type Invariant =
-  | 'I1'
   | 'I2'
   | 'I3'
   | 'I4'
   | 'I5'
   | 'I6'
-  | 'I7'
   | 'I8'
   | 'I9'
   | 'I10'

@@ -41,7 +41,7 @@ interface Greeting {
   readonly newToken: SessionToken | undefined
   readonly continues: boolean
   readonly received: number
-  readonly jam: StallReport | undefined
+  readonly stall: StallReport | undefined
   /**
    * Replaces the handshake in which both sides of a sealed network prove that they have the network
    * key.
@@ -90,19 +90,17 @@ function greetingOf(
   random: (count: number) => Uint8Array,
 ): Greeting {
   const newToken = tokenOf(random(TOKEN_BYTES))
-  const token = continues?.kept.token ?? newToken
+  const token = continues?.resendable.token ?? newToken
   const received = continues?.received ?? 0
   const session = {
     token,
     newToken,
     continues: continues !== undefined,
     received,
-    jam: continues?.jam,
+    stall: continues?.stall,
   }
   return { type: 'greeting', uuid, ...session, membership }
 }
-
-const CAPABILITIES = { reportsProgress: true, keepsRoll: true, tellsStatus: true }
 
 interface SimulatedConnectionOptions extends ConnectionOptions {
   readonly sessionWith: SessionWith
@@ -169,10 +167,8 @@ class SimulatedMeshConnection extends MeshConnection {
     const dialled = this.direction === 'dialled' ? ours : theirs
     const token = continues ? dialled.token : dialled.newToken
     const agreement =
-      token === undefined
-        ? undefined
-        : { continues, token, told, read, ...CAPABILITIES, jam: theirs.jam }
-    return { type: 'ready', uuid, sequence: undefined, agreement, claim }
+      token === undefined ? undefined : { continues, token, told, read, stall: theirs.stall }
+    return { type: 'ready', uuid, agreement, claim }
   }
 
   #answer({ uuid, token, continues }: Greeting): void {
@@ -180,7 +176,13 @@ class SimulatedMeshConnection extends MeshConnection {
     const isKnown = known !== undefined && known.token === token
     const received = isKnown ? known.received : 0
     const { uuid: own, membership } = this.#options
-    const session = { token, newToken: undefined, continues: isKnown, received, jam: known?.jam }
+    const session = {
+      token,
+      newToken: undefined,
+      continues: isKnown,
+      received,
+      stall: known?.stall,
+    }
     this.greet({ type: 'greeting', uuid: own, ...session, membership })
     this.writeOutput()
   }

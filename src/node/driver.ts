@@ -445,7 +445,7 @@ export class Driver {
         if (this.#isExiting) mesh?.flush()
         else mesh?.write(effect.connection)
         break
-      case 'measure':
+      case 'zmtp-ping':
         mesh?.requestZmtpPing(effect.connection)
         break
       case 'hold':
@@ -454,7 +454,7 @@ export class Driver {
         mesh?.[effect.type](effect.connection)
         break
       // A heartbeat list, or a request for one.
-      case 'roll':
+      case 'heartbeat-list':
         mesh?.heartbeatCommand(effect.connection, effect.command)
         break
       case 'dial':
@@ -535,7 +535,7 @@ export class Driver {
         // Parts come first, because Harmony may forget the connection.
         this.#dispatchConnection(connection, change)
         harmony.handleConnection(connection, change, this.now())
-        if (change.type === 'measured') wire?.handleAnswer(connection)
+        if (change.type === 'pong') wire?.handleAnswer(connection)
         this.run()
       },
       activity: (connection, readAt, isUnfinished) =>

@@ -371,7 +371,7 @@ export class NodeAssembly
     this.watches ??= new StatusWatches({
       now: () => this.#lyre.clock.now(),
       peers: () => this.#lyre.peers(),
-      tellsStatus: (uuid) => this.harmony.tellsStatus(uuid),
+      isLyre: (uuid) => this.harmony.isLyre(uuid),
       wall: () => this.#lyre.clock.wall(),
       openChannel: (name) => this.#lyre.channel(name),
       count: (reason) => this.harmony.count(reason),
@@ -434,7 +434,7 @@ export class NodeAssembly
       clock: this.#lyre.clock,
       messageBytesMax: this.settings.limits.messageBytesMax,
       statusFor: (uuid) => this.driver.status.of(uuid),
-      tellsStatus: (uuid) => this.harmony.tellsStatus(uuid),
+      isLyre: (uuid) => this.harmony.isLyre(uuid),
       send: (uuid, message) => this.openChannels().answer(uuid, STATUS_CHANNEL, message),
       acknowledge: (peer, group) => {
         const channel = channelOfAcknowledgement(this.uuid, this.problems.losses())

@@ -2,7 +2,7 @@
 
 import type { Socket } from 'node:net'
 import t, { type Test } from 'tap'
-import { decodeLog, topicOf } from '../../protocol/index.ts'
+import { decodeLog, topicOf } from '../../protocol/log/log.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { LogReceiver } from '../../src/node/log/log-receiver.ts'
 import { PubSocketSender } from '../../src/node/log/pub-socket-sender.ts'

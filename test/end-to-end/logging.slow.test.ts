@@ -5,7 +5,8 @@
  */
 
 import t, { type Test } from 'tap'
-import { type CollectedEvent, topicOf } from '../../protocol/index.ts'
+import { topicOf } from '../../protocol/log/log.ts'
+import type { CollectedEvent } from '../../protocol/log/log-collector.ts'
 import type { Stream } from '../../src/host/host.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { LogReceiver } from '../../src/node/log/log-receiver.ts'

@@ -145,14 +145,12 @@ t.test('a former node reads and extends a feed that a crash has left with paddin
   }
 })
 
-t.test('a deploy reaches a former machine, and last if that knows no stages', async (t) => {
+t.test('a deploy reaches a former machine', async (t) => {
   const { one: old, other: laptop, folder } = await startBoth(t, 'former', 'current')
   const pi = laptop.lyre.createSibling({ name: 'pi' })
   t.teardown(() => pi.stop())
-  const steps: string[] = []
   for (const { lyre, updates } of [old, { ...current, lyre: pi }]) {
-    const onUpdate = ({ state }: { state: string }) => steps.push(`${lyre.name} ${state}`)
-    const running = updates(lyre, 'G', { to: join(folder, `${lyre.name}-apps`), onUpdate })
+    const running = updates(lyre, 'G', { to: join(folder, `${lyre.name}-apps`) })
     t.teardown(() => running.close())
   }
   await pi.start()

@@ -21,7 +21,7 @@ import {
   type LogRecord,
   type LogRecordV2,
   topicOf,
-} from '../../protocol/index.ts'
+} from '../../protocol/log/log.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { createLyre } from '../../src/index.ts'
 import { LogReceiver } from '../../src/node/log/log-receiver.ts'

@@ -4,7 +4,7 @@
  */
 
 const { createLyre } = require('lyre')
-const { PairingMember } = require('lyre/protocol')
+const { PairingMember } = require('./pairing-member.cjs')
 const { points } = require('./cpace.json')
 
 const bytes = (hex) => new Uint8Array(Buffer.from(hex, 'hex'))

@@ -7,6 +7,7 @@
 
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { buildSync } from 'esbuild'
 import t, { type Test } from 'tap'
 import { freePort } from '../support/nodes.ts'
 import {
@@ -38,6 +39,13 @@ const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 const FILES = {
   'conversation.cjs': readFileSync(new URL('conversation.cjs', import.meta.url), 'utf8'),
   'known-answers.cjs': readFileSync(new URL('known-answers.cjs', import.meta.url), 'utf8'),
+  // No entry exports it. It gets the ciphers of the packed package.
+  'pairing-member.cjs': buildSync({
+    entryPoints: [join(ROOT, 'protocol/security/pairing-member.ts')],
+    bundle: true,
+    format: 'cjs',
+    write: false,
+  }).outputFiles[0].text,
   'cpace.json': readFileSync(new URL('../fixtures/vectors/cpace.json', import.meta.url), 'utf8'),
   'import.mjs': `import * as lyre from 'lyre'
     import { tell } from './conversation.cjs'

@@ -11,7 +11,7 @@ import { createProject, ROOT, runProgram, succeed, TIMEOUT_MS, tool, write } fro
 /** Typical code with Lyre. The expected errors fail if a type has become `any`. */
 const PROGRAM = `
 import { createLyre, text, TimeoutError, UsageError, WireError, type Lyre, type LyreEvents } from 'lyre'
-import { encodeBeacon, Harmony, Places, type Uuid } from 'lyre/protocol'
+import { encodeBeacon, type Uuid } from 'lyre/protocol'
 import { callContext, defineService, serve, use } from 'lyre/services'
 import { planRun, run, Simulation, type Verdict } from 'lyre/sim'
 
@@ -48,8 +48,6 @@ export const switched: Promise<Date> = use(lyre, heater).set()
 // @ts-expect-error
 serve(lyre, heater, { set: (on, { peer }) => new Date(on && peer ? 1 : 0) })
 export const removeHook: () => void = lyre.beforeStop(({ signal }) => lyre.drained({ signal }))
-export const places: Places<string> | undefined = undefined
-export const harmony: Harmony | undefined = undefined
 export const simulation = new Simulation({ seed: 1 })
 export const simulated: Lyre = simulation.createLyre({ name: 'bob' })
 export const others = { encodeBeacon, planRun, run }

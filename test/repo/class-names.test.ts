@@ -3,14 +3,12 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import t from 'tap'
-import * as protocol from '../../protocol/index.ts'
-import * as lyre from '../../src/index.ts'
 
 const ROOT = new URL('../../', import.meta.url)
 const CORE = ['protocol/peers/', 'protocol/links/', 'protocol/zmtp/', 'src/node/']
 
-/** `lyre` or `lyre/protocol` exports these, so their names have to stay. */
-const EXPORTED = [
+/** These share a file with the classes or the interface that they belong to. */
+const EXCEPTIONS = [
   'AcceptingMechanism',
   'DiallingMechanism',
   'NullMechanism',
@@ -30,18 +28,12 @@ function misnamedClassesOf(folder, file) {
   return names.filter((name) => name !== classNameOf(file))
 }
 
-t.test('each class of the core has the name of its file, unless it is exported', async (t) => {
+t.test('each class of the core has the name of its file', async (t) => {
   const misnamed = CORE.flatMap((folder) =>
     readdirSync(new URL(folder, ROOT), { recursive: true, encoding: 'utf8' })
       .filter((file) => file.endsWith('.ts'))
       .flatMap((file) => misnamedClassesOf(folder, file)),
   )
 
-  t.strictSame(misnamed.sort(), EXPORTED)
-  t.strictSame(
-    Object.keys({ ...lyre, ...protocol })
-      .filter((name) => EXPORTED.includes(name))
-      .sort(),
-    EXPORTED,
-  )
+  t.strictSame(misnamed.sort(), EXCEPTIONS)
 })

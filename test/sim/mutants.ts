@@ -363,11 +363,11 @@ export const MUTANTS: readonly Mutant[] = [
     make: () =>
       effects((effect, self) => {
         const { type, connection = 0 } = effect
-        const mailbox = type === 'measure' ? (self as Harmony).mailbox(connection) : undefined
+        const mailbox = type === 'zmtp-ping' ? (self as Harmony).mailbox(connection) : undefined
         // Only idle peers get them, so that the answers cause no further pings.
         if (!mailbox?.settled) return effect
         for (let count = 0; count < 200; count++) {
-          mailbox.push({ type: 'ping', bytes: 0, holders: 0 })
+          mailbox.push({ type: 'ping', bytes: 0, referenceCount: 0 })
         }
         return effect
       }),

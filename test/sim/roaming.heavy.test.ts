@@ -4,7 +4,9 @@
  */
 
 import t from 'tap'
-import { encodeBeacon, type Peer, parseEndpoint } from '../../protocol/index.ts'
+import { parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { type Lyre, Simulation } from '../../sim/index.ts'
 import { wholeList } from '../support/list-patterns.ts'
 import { FIDELITIES, Told } from '../support/simulation.ts'

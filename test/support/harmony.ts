@@ -2,16 +2,13 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { fromUtf8, utf8 } from '../../protocol/base/bytes.ts'
+import type { ConnectionChange, Effect, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
+import { Harmony } from '../../protocol/peers/harmony.ts'
 import {
-  type Effect,
   HARMONY_LIMITS,
-  Harmony,
   type HarmonyLimits,
   type HarmonyOptions,
-  type LinkChange,
-  type PeerEvent,
-  type Trace,
-} from '../../protocol/index.ts'
+} from '../../protocol/peers/options.ts'
 import type { ConnectionId } from '../../protocol/peers/peer/connection-states.ts'
 import type { Source } from '../../protocol/peers/peer/peer-record.ts'
 import type { SessionToken } from '../../protocol/zmtp/session-mechanism.ts'
@@ -33,12 +30,11 @@ export function helloOf(peer: number, hello: Partial<Hello> = {}): ZreCommand & 
 }
 
 /** A connection is up, and its other side does not name itself. */
-export const UP: LinkChange & { type: 'up' } = {
+export const UP: ConnectionChange & { type: 'up' } = {
   type: 'up',
   uuid: undefined,
   address: '',
   answers: true,
-  sequence: undefined,
 }
 
 /** The headers of a node with an identity and this number of starts (harmony.md 9.1). */
@@ -116,7 +112,8 @@ export function deedsOf(
       const { connection } = effect
       const mailbox = harmony.mailbox(connection)
       const token = tokens?.get(connection)
-      if (mailbox !== undefined && token !== undefined) mailbox.kept ??= { token, confirmed: 0 }
+      if (mailbox !== undefined && token !== undefined)
+        mailbox.resendable ??= { token, confirmed: 0 }
       for (let command = mailbox?.poll(); mailbox && command; command = mailbox.poll()) {
         deeds.push({ type: 'send', connection, command, sequence: mailbox.sequence })
       }
@@ -195,7 +192,7 @@ export class Machine {
 
   lines(): string[] {
     return this.effects()
-      .filter(({ type }) => type !== 'trace' && type !== 'measure')
+      .filter(({ type }) => type !== 'trace' && type !== 'zmtp-ping')
       .map(line)
   }
 
@@ -231,7 +228,7 @@ export class Machine {
     return this.settle()
   }
 
-  link(connection: ConnectionId, change: LinkChange): string[] {
+  link(connection: ConnectionId, change: ConnectionChange): string[] {
     this.harmony.handleConnection(connection, change, this.now)
     return this.settle()
   }
@@ -242,17 +239,16 @@ export class Machine {
     {
       address = '10.0.0.9',
       answers = true,
-      sequence,
-      contact,
-    }: Partial<LinkChange & { type: 'up' }> = {},
+      session,
+    }: Partial<ConnectionChange & { type: 'up' }> = {},
   ): string[] {
     this.#sequences.delete(connection)
-    return this.link(connection, { type: 'up', uuid, address, answers, sequence, contact })
+    return this.link(connection, { type: 'up', uuid, address, answers, session })
   }
 
   /** The peer answers our PING of ZMTP. */
   pong(connection: ConnectionId): string[] {
-    return this.link(connection, { type: 'measured', roundTripMs: 0 })
+    return this.link(connection, { type: 'pong', roundTripMs: 0 })
   }
 
   lost(connection: ConnectionId): string[] {
@@ -280,36 +276,29 @@ export class Machine {
     return lines
   }
 
-  /**
-   * Peer `n` enters in the same way, and is a Lyre node that can continue its contact. By default,
-   * it is an earlier version.
-   */
-  enterLyre(
-    peer: number,
-    hello: Partial<Hello> = {},
-    { reportsProgress = false, keepsRoll = false } = {},
-  ): string[] {
+  /** Peer `n` enters in the same way, and is a Lyre node, which can resume its session. */
+  enterLyre(peer: number, hello: Partial<Hello> = {}): string[] {
     const token = `token ${peer}`
-    const contact = { continues: false, told: 0, read: 0, token, reportsProgress, keepsRoll }
+    const session = { continues: false, told: 0, read: 0, token }
     const lines = this.discover(peer)
     this.tokens.set(peer, token)
-    lines.push(...this.up(peer, uuidOf(peer), { contact }))
-    lines.push(...this.up(-peer, uuidOf(peer), { address: `10.0.0.${peer}`, contact }))
+    lines.push(...this.up(peer, uuidOf(peer), { session }))
+    lines.push(...this.up(-peer, uuidOf(peer), { address: `10.0.0.${peer}`, session }))
     return [...lines, ...this.say(-peer, helloOf(peer, hello))]
   }
 
   /**
-   * A connection continues the contact with peer `n`.
+   * A connection resumes the session with peer `n`.
    * @param told how many messages this node said that it has, `read` how many of ours the peer has.
    */
   continue(
     connection: ConnectionId,
     peer: number,
-    { told = 1, read = 1, reportsProgress = false, address = `10.0.0.${peer}` } = {},
+    { told = 1, read = 1, address = `10.0.0.${peer}` } = {},
   ): string[] {
     return this.up(connection, uuidOf(peer), {
       address,
-      contact: { continues: true, told, read, reportsProgress },
+      session: { continues: true, told, read },
     })
   }
 

@@ -1,7 +1,8 @@
 /** Received records as text, for comparison. */
 
-import type { CollectedEvent, LogRecordV2 } from '../../protocol/index.ts'
+import type { LogRecordV2 } from '../../protocol/log/log.ts'
 import { nameOfEvent, nameOfLevel } from '../../protocol/log/log.ts'
+import type { CollectedEvent } from '../../protocol/log/log-collector.ts'
 
 /** The records of one node, as `info join GROUP text`. */
 export function linesOf(events: readonly CollectedEvent[], node: string): string[] {

@@ -3,7 +3,7 @@
  * connections.
  */
 
-import type { CollectedEvent } from '../../protocol/index.ts'
+import type { CollectedEvent } from '../../protocol/log/log-collector.ts'
 import type { Host } from '../../src/host/host.ts'
 import { LogReceiver, type LogReceiverOptions } from '../../src/node/log/log-receiver.ts'
 import { type LogSenderOptions, PubSocketSender } from '../../src/node/log/pub-socket-sender.ts'

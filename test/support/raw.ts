@@ -4,7 +4,7 @@
  */
 
 import type { Test } from 'tap'
-import type { SocketType } from '../../protocol/index.ts'
+import type { SocketType } from '../../protocol/zmtp/zmtp.ts'
 import type { Address, Host, Stream, StreamHandlers } from '../../src/host/host.ts'
 import type { World } from './world.ts'
 import { connectionOf, eventsOf, type KeptEvent, outputOf } from './zmtp.ts'

@@ -3,8 +3,6 @@
 import type { HeartbeatList } from '../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import { endpointOf, helloOf, line, Machine, uuidOf } from './harmony.ts'
 
-export const NEW = { reportsProgress: true }
-
 /**
  * A node whose peers 1, 2, ... send a beacon each second, and answer PINGs of ZMTP except over
  * `dead` connections.
@@ -17,9 +15,9 @@ export class Village {
   /** What a watcher answers to a call. */
   roll: (watcher: number) => HeartbeatList | undefined = () => undefined
 
-  constructor(count: number, options = NEW) {
+  constructor(count: number) {
     for (let peer = 1; peer <= count; peer++) {
-      this.machine.enterLyre(peer, {}, options)
+      this.machine.enterLyre(peer)
       this.running.add(peer)
     }
     this.machine.at(100)
@@ -30,7 +28,7 @@ export class Village {
   enterOverOurs(peer: number): void {
     const { machine } = this
     machine.discover(peer)
-    machine.up(peer, uuidOf(peer), { contact: { continues: false, told: 0, read: 0, ...NEW } })
+    machine.up(peer, uuidOf(peer), { session: { continues: false, told: 0, read: 0 } })
     machine.say(peer, helloOf(peer))
     machine.pong(peer)
     this.running.add(peer)
@@ -47,11 +45,11 @@ export class Village {
       harmony.handleTimeout(machine.now)
       for (const deed of machine.effects()) {
         if (deed.type !== 'trace') lines.push(`${machine.now} ${line(deed)}`)
-        const roll = deed.type === 'roll' ? this.roll(deed.connection) : undefined
+        const roll = deed.type === 'heartbeat-list' ? this.roll(deed.connection) : undefined
         if (roll !== undefined) harmony.handleHeartbeatList(deed.connection, roll, machine.now)
-        if (deed.type !== 'measure' || this.dead.has(deed.connection)) continue
+        if (deed.type !== 'zmtp-ping' || this.dead.has(deed.connection)) continue
         harmony.handleActivity(deed.connection, machine.now)
-        harmony.handleConnection(deed.connection, { type: 'measured', roundTripMs: 0 }, machine.now)
+        harmony.handleConnection(deed.connection, { type: 'pong', roundTripMs: 0 }, machine.now)
       }
     }
     return lines

@@ -1,6 +1,6 @@
 /** Checks all effects of one Harmony, and throws if one breaks a rule that always holds. */
 
-import type { PeerEvent } from '../../protocol/index.ts'
+import type { PeerEvent } from '../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../protocol/peers/peer/connection-states.ts'
 import { orderBrokenBy } from '../../sim/checker/event-order.ts'
 import { type Deed, isEvent } from './harmony.ts'
@@ -71,7 +71,7 @@ export class Witness {
       case 'resume':
         this.#open(effect.connection)
         break
-      case 'measure':
+      case 'zmtp-ping':
         this.#open(effect.connection)
         break
       case 'share':

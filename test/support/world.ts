@@ -3,7 +3,7 @@
  * tests can name exact times. Its hosts record what passes, and inject what the test sets.
  */
 
-import type { MdnsPacket } from '../../protocol/index.ts'
+import type { MdnsPacket } from '../../protocol/discovery/mdns.ts'
 import { VirtualClock } from '../../sim/world/clock.ts'
 import type { VirtualDatagramSocket } from '../../sim/world/datagrams.ts'
 import { volumeOf } from '../../sim/world/disk/file-system.ts'

@@ -106,8 +106,8 @@ export function plain(event: KeptEvent | ZmtpEvent): string {
     case 'cancel':
       return `${event.type} ${toHex(event.topic) || '-'}`
     case 'passed':
-    case 'roll-call':
-    case 'roll':
+    case 'heartbeat-list-request':
+    case 'heartbeat-list':
       return event.type
     case 'closed':
       return `closed ${event.error.rule}`

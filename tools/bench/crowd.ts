@@ -8,9 +8,14 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import type { SocketType, ZmtpConnection, ZreCommand } from 'lyre/protocol'
+import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
+import {
+  NullMechanism,
+  type SocketType,
+  ZMTP_LIMITS,
+  ZmtpConnection,
+} from '../../protocol/zmtp/zmtp.ts'
+import { decodeZre, encodeIdentity, encodeZre, type ZreCommand } from '../../protocol/zre/zre.ts'
 import { fail, obey, tell } from './contender.ts'
 
 /** The task of a crowd. */
@@ -20,7 +25,6 @@ export interface CrowdTask {
   readonly port: number
   /** The node to enter, with its uuid and endpoint. */
   readonly address: string
-  readonly lyre: string
 }
 
 /**
@@ -32,7 +36,6 @@ const BEACON_TICK_MS = 5
 
 const task: CrowdTask = JSON.parse(process.argv[2] ?? '{}')
 process.on('uncaughtException', fail)
-let protocol: typeof import('lyre/protocol')
 const [, endpoint = ''] = task.address.split(' ')
 const nodePort = Number(new URL(endpoint).port)
 
@@ -55,13 +58,13 @@ class Link {
       readonly hear?: (command: ZreCommand['type'] | 'unknown') => void
     },
   ) {
-    const mechanism = new protocol.NullMechanism({
+    const mechanism = new NullMechanism({
       socketType: type,
-      identity: protocol.encodeIdentity(uuid),
+      identity: encodeIdentity(uuid),
     })
     this.#socket = socket
-    this.#zmtp = new protocol.ZmtpConnection(
-      { socketType: type, mechanism, limits: protocol.ZMTP_LIMITS },
+    this.#zmtp = new ZmtpConnection(
+      { socketType: type, mechanism, limits: ZMTP_LIMITS },
       performance.now(),
     )
 
@@ -75,7 +78,7 @@ class Link {
         if (event === undefined) break
         if (event.type === 'closed') fail(event.error)
         if (event.type === 'ready') ready?.()
-        if (event.type === 'message') hear?.(protocol.decodeZre(event.frames).type)
+        if (event.type === 'message') hear?.(decodeZre(event.frames).type)
       }
       this.#flush()
     })
@@ -84,7 +87,7 @@ class Link {
   }
 
   tell(command: ZreCommand, sequence: number): void {
-    this.#zmtp.send(protocol.encodeZre(command, sequence))
+    this.#zmtp.send(encodeZre(command, sequence))
     this.#flush()
   }
 
@@ -127,7 +130,7 @@ async function enter(index: number): Promise<Uint8Array> {
     server.on('connection', (socket) => new Link(socket, { type: 'ROUTER', uuid, hear }))
   })
 
-  return protocol.encodeBeacon({ uuid, port })
+  return encodeBeacon({ uuid, port })
 }
 
 function dial(): Socket {
@@ -164,10 +167,6 @@ async function connectTwice(server: Server): Promise<void> {
 }
 
 async function main(): Promise<void> {
-  if (task.role === 'nodes') {
-    protocol = await import(pathToFileURL(join(task.lyre, '../../protocol/index.js')).href)
-  }
-
   const members: Uint8Array[] = []
   let index = 0
 

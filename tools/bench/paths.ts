@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 /** The checkout. */
-export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+export const ROOT = fileURLToPath(new URL('.', import.meta.resolve('lyre/package.json')))
 /** The project in which the packages of the rivals are installed. */
 export const RIVALS = join(ROOT, 'tools/bench/rivals')
 

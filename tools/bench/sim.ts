@@ -16,7 +16,7 @@ import { basename, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs, promisify } from 'node:util'
 import type { Lyre } from 'lyre'
-import type { Observer, Random, Simulation } from 'lyre/sim'
+import type { HistoryObserver, Random, Simulation } from 'lyre/sim'
 import { benchCosts } from './sim-costs.ts'
 import { benchGreenhouse, GREENHOUSE } from './sim-greenhouse.ts'
 import { benchSweeps } from './sweeps.ts'
@@ -179,7 +179,7 @@ class Crowd {
 }
 
 /** The cheapest possible checker, which gets all events. */
-function count(counts: Record<Exclude<keyof Observer, 'disk' | 'powerCut'>, number>): Observer {
+function count(counts: Record<Exclude<keyof HistoryObserver, 'disk' | 'powerCut'>, number>): HistoryObserver {
   return {
     datagram: () => void counts.datagram++,
     octets: () => void counts.octets++,

@@ -33,7 +33,7 @@ Options:
 
 Exit code: 0 if all is well, 1 if a check has failed, 2 if the tool cannot measure, 3 if the budgets hold for other surroundings.`
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+const ROOT = fileURLToPath(new URL('.', import.meta.resolve('lyre/package.json')))
 const OTHER_SURROUNDINGS = 3
 const PARTS: Readonly<Record<SheetName, Part>> = { cost, instructions, behaviour }
 

@@ -93,7 +93,7 @@ function sidesOf(
   const ciphers = createCiphers((count) => random.bytes(count))
   const keyPair = ciphers.keyPairOf(SECRET_KEY)
   const known = { token: TOKEN, received: 0 }
-  const options = { ...ciphers, identity: IDENTITY, contactWith: () => known }
+  const options = { ...ciphers, identity: IDENTITY, sessionWith: () => known }
 
   const innerOf = (socketType: 'DEALER' | 'ROUTER'): Mechanism => {
     if (!contacts) return new NullMechanism({ socketType, identity: IDENTITY })

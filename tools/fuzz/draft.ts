@@ -308,22 +308,12 @@ export function writeGreeting(draft: Draft, minor = 1): void {
   draft.u8(0xff).run(8, 0).u8(0x7f).u8(3).u8(minor).ascii('NULL').run(48, 0)
 }
 
-/** `sequence`: with which an earlier version of Lyre wants to continue after a lost connection. */
 export function writeReady(
   draft: Draft,
-  {
-    socketType,
-    identity,
-    sequence,
-  }: {
-    readonly socketType: string
-    readonly identity: Uint8Array
-    readonly sequence?: number | undefined
-  },
+  { socketType, identity }: { readonly socketType: string; readonly identity: Uint8Array },
 ): void {
   const start = draft.open(4, false)
   draft.u8(5).ascii('READY').text1('Socket-Type').text4(socketType)
   draft.text1('Identity').u32(identity.length).copy(identity)
-  if (sequence !== undefined) draft.text1('X-ZRE-Sequence').u32(2).u16(sequence)
   draft.close(start, false)
 }

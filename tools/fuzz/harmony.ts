@@ -4,10 +4,12 @@
  * nothing is left at the end.
  */
 
-import { HARMONY_LIMITS, type PeerEvent } from '../../protocol/index.ts'
+import type { PeerEvent } from '../../protocol/peers/effects.ts'
+import type { Harmony } from '../../protocol/peers/harmony.ts'
+import { HARMONY_LIMITS } from '../../protocol/peers/options.ts'
 import type { ConnectionId } from '../../protocol/peers/peer/connection-states.ts'
-import type { Mailbox, Wire } from '../../protocol/peers/peer/mailbox.ts'
-import type { Frames, ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
+import type { Wire } from '../../protocol/peers/peer/mailbox.ts'
+import type { ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import { endpointOf, harmonyOf, uuidOf } from '../../test/support/harmony.ts'
 import type { Random } from './random.ts'
 import { expect, Grammar, type Tally, type Target, type Trial } from './trial.ts'
@@ -50,53 +52,6 @@ const NO_WIRE: Wire = { outputBytes: 0, send() {} }
  */
 const CHECK_EACH = 16
 
-/**
- * The parts of Harmony that this target uses. The type is its own, so that the fuzzer also runs
- * earlier versions: members that a version may lack are optional.
- */
-type Machine = {
-  start(endpoint: string): void
-  stop(): void
-  finish?(): void
-  handleSeed(endpoint: string, now: number): void
-  handleDiscovered(node: Peer & { readonly source: 'beacon' }, now: number): void
-  handleGoodbyeHint(uuid: string, now: number): void
-  handleConnection(connection: ConnectionId, change: { readonly type: string }, now: number): void
-  handleActivity(connection: ConnectionId, now: number): void
-  handleMessage(connection: ConnectionId, message: ZreMessage, now: number): void
-  handleTimeout(now: number): void
-  join(group: string, now: number): boolean
-  leave(group: string, now: number): boolean
-  whisper(uuid: string, content: Frames, now: number): number
-  shout(group: string, content: Frames, now: number): number
-  peer(uuid: string): unknown
-  peers(group?: string): readonly { readonly uuid: string; readonly groups: readonly string[] }[]
-  peerCount(group?: string): number
-  peerGroups(): readonly string[]
-  diagnostics(now: number): {
-    readonly peers: readonly {
-      readonly uuid: string
-      readonly groups: readonly string[]
-      readonly wantSequence: number
-      readonly connections: { readonly inbound: ConnectionId; readonly outbound: ConnectionId }
-    }[]
-    readonly connections: number
-    readonly dials: number
-    readonly arrivals: number
-  }
-  readonly idle: boolean
-  pollEffect(): Effect | undefined
-  mailbox(connection: ConnectionId): Mailbox | undefined
-  handleWritten(connection: ConnectionId, now: number): void
-  pollTimeout(): number
-}
-
-type Effect = {
-  readonly type: string
-  readonly connection?: ConnectionId
-  readonly endpoint?: string
-}
-
 type Peer = { readonly uuid: string; readonly endpoint: string }
 type Connection = {
   readonly id: ConnectionId
@@ -110,12 +65,12 @@ type Connection = {
 
 const ID = '1'.repeat(32)
 
-type From = { readonly sequence?: number; readonly address?: string | undefined }
+type From = { readonly address?: string | undefined }
 
 class HarmonyTrial implements Trial {
   readonly over = false
   readonly #tally: Tally
-  readonly #harmony: Machine
+  readonly #harmony: Harmony
   readonly #grammar = new Grammar()
   readonly #connections = new Map<ConnectionId, Connection>()
   #now = 0
@@ -128,7 +83,7 @@ class HarmonyTrial implements Trial {
       ? { evasiveTimeoutMs: 50, silentTimeoutMs: 100, expiredTimeoutMs: 400 }
       : {}
     const options: object = { limits: LIMITS, overflow: OVERFLOW, ...timeouts }
-    this.#harmony = harmonyOf(options) as unknown as Machine
+    this.#harmony = harmonyOf(options)
     this.#harmony.start(endpointOf(0))
   }
 
@@ -281,16 +236,12 @@ class HarmonyTrial implements Trial {
     return connection
   }
 
-  #up(
-    connection: Connection,
-    peer: Peer | undefined,
-    { sequence, address = '10.0.0.9' }: From = {},
-  ): void {
+  #up(connection: Connection, peer: Peer | undefined, { address = '10.0.0.9' }: From = {}): void {
     connection.up = true
     connection.peer = peer
     this.#input(undefined, `up ${connection.id} ${peer?.uuid}`)
     const answers = peer !== PEERS[3]
-    const change = { type: 'up', uuid: peer?.uuid, address, answers, sequence }
+    const change = { type: 'up', uuid: peer?.uuid, address, answers } as const
     this.#harmony.handleConnection(connection.id, change, this.#now)
     this.#wait(0)
   }
@@ -338,7 +289,7 @@ class HarmonyTrial implements Trial {
 
   #measured({ id }: Connection): void {
     this.#input(undefined, `measured ${id}`)
-    const change = { type: 'measured', roundTripMs: 1 }
+    const change = { type: 'pong', roundTripMs: 1 }
     this.#harmony.handleConnection(id, change, this.#now)
     this.#wait(0)
   }
@@ -357,9 +308,7 @@ class HarmonyTrial implements Trial {
     }
     this.#wait(random.pick([0, 100, 1_000]))
     const peer = PEERS.find(({ uuid }) => uuid === met.uuid)
-    const again = this.#accept(peer, {
-      sequence: random.once(8) ? random.below(9) : met.wantSequence,
-    })
+    const again = this.#accept(peer)
     again.heardSequence = met.wantSequence
     for (const connection of [...this.#connections.values()]) {
       if (connection.up || connection.endpoint !== peer?.endpoint) continue
@@ -387,7 +336,7 @@ class HarmonyTrial implements Trial {
     this.#harmony.stop()
     this.#drain()
     this.#connections.clear()
-    this.#harmony.finish?.()
+    this.#harmony.finish()
     this.#harmony.start(endpointOf(0))
   }
 

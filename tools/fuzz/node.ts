@@ -350,8 +350,7 @@ class NodeTrial implements Trial {
     // else.
     const goesOn = last > 0 && random.once(4)
     if (goesOn) attacker.sequence = random.once(8) ? random.below(20) : last
-    const sequence = goesOn && !random.once(4) ? attacker.sequence : undefined
-    writeReady(draft, { socketType: 'DEALER', identity: attacker.identity, sequence })
+    writeReady(draft, { socketType: 'DEALER', identity: attacker.identity })
     attacker.greeted = !random.once(30)
     if (!attacker.greeted) draft.mutate(random)
     this.#write(attacker, 'handshake')

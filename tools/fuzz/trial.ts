@@ -1,7 +1,7 @@
 /** The type of a target, and helpers that several targets need. */
 
 import { WireError } from '../../protocol/base/errors.ts'
-import type { PeerEvent } from '../../protocol/index.ts'
+import type { PeerEvent } from '../../protocol/peers/effects.ts'
 import type { Random } from './random.ts'
 
 /** Counts of inputs. An input is a message, a sequence of bytes, or an event. */

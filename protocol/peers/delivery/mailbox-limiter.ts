@@ -110,8 +110,8 @@ export class MailboxLimiter {
    * Whether a message fits the total limit. A message that already waits in one mailbox takes no
    * more memory in another.
    */
-  #fitsTotalLimit({ bytes, holders }: QueuedMessage): boolean {
-    if (holders > 0 || bytes === 0) return true
+  #fitsTotalLimit({ bytes, referenceCount }: QueuedMessage): boolean {
+    if (referenceCount > 0 || bytes === 0) return true
     return this.#counts.waitingBytes + bytes <= this.#limits.queueTotalBytesMax
   }
 

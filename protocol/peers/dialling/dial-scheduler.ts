@@ -436,7 +436,7 @@ export class DialScheduler {
    * simultaneously. Each node is the early one for half of its peers.
    */
   #priorityOf(peer: PeerRecord): -1 | 0 | 1 {
-    if (peer.mailbox.kept !== undefined) return -1
+    if (peer.mailbox.resendable !== undefined) return -1
     return this.#uuid < peer.uuid === this.#jitter(peer) < 0.5 || peer.isSeed ? 0 : 1
   }
 

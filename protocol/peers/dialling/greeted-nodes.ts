@@ -21,7 +21,7 @@ export class GreetedNodes {
 
   /** The record of a peer is about to be removed. */
   handleForgotten({ uuid, present, mailbox }: PeerRecord): void {
-    if (present || mailbox.kept === undefined) return
+    if (present || mailbox.resendable === undefined) return
     this.#uuids.delete(uuid)
     this.#uuids.add(uuid)
     const [oldest = uuid] = this.#uuids

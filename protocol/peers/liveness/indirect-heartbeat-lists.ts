@@ -47,7 +47,12 @@ export class IndirectHeartbeatLists {
       this.#digest = (this.#digest - id) >>> 0
     }
     const digest = this.#digest
-    return { type: 'roll', freshMs, digest, ids: digest === call.digest ? [] : [...callers.keys()] }
+    return {
+      type: 'heartbeat-list',
+      freshMs,
+      digest,
+      ids: digest === call.digest ? [] : [...callers.keys()],
+    }
   }
 
   // This node as a caller.
@@ -62,7 +67,7 @@ export class IndirectHeartbeatLists {
     const copy = this.#copies.get(peer) ?? { askedAt: now, validAt: -NEVER, digest: 0, ids: NO_IDS }
     copy.askedAt = now
     this.#copies.set(peer, copy)
-    return { type: 'roll-call', digest: copy.digest }
+    return { type: 'heartbeat-list-request', digest: copy.digest }
   }
 
   /**

@@ -51,7 +51,7 @@ export class StalledSessions {
    * A connection resumes a session. Call this before the connection becomes the peer's outbound
    * connection.
    */
-  handleContinued(peer: PeerRecord, { read, jam: stall }: SessionOffer, now: number): void {
+  handleContinued(peer: PeerRecord, { read, stall }: SessionOffer, now: number): void {
     if (stall?.count === peer.resumption.received && this.#in.get(peer)?.count !== stall.count) {
       this.#in.set(peer, { ...stall, since: now, stallAt: now + GRACE_MS })
     }

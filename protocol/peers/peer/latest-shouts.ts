@@ -7,7 +7,7 @@ import type { CountedMessage } from '../../links/bytes-in-flight.ts'
 /** What this file needs of a waiting message. */
 export interface HeldMessage extends CountedMessage {
   /** The number of peers for which it waits. */
-  holders: number
+  referenceCount: number
 }
 
 /** The counts of a node that a waiting shout changes. */
@@ -82,7 +82,7 @@ export class LatestShouts<Message extends HeldMessage> {
     this.#bytes += message.bytes
     this.#counts.sent++
     this.#counts.waiting++
-    if (message.holders++ === 0) this.#counts.waitingBytes += message.bytes
+    if (message.referenceCount++ === 0) this.#counts.waitingBytes += message.bytes
   }
 
   /** Removes a shout as if it had never been sent, because the mailbox counts it again. */
@@ -106,7 +106,7 @@ export class LatestShouts<Message extends HeldMessage> {
     this.#byGroup.delete(group)
     this.#bytes -= message.bytes
     this.#counts.waiting--
-    if (--message.holders === 0) this.#counts.waitingBytes -= message.bytes
+    if (--message.referenceCount === 0) this.#counts.waitingBytes -= message.bytes
     return message
   }
 }

@@ -24,7 +24,7 @@ export interface Wire {
   /** Encodes a message with this sequence. */
   send(command: ZreCommand, sequence: number): void
   /** Encodes a ZMTP PING after the last message. */
-  measure?(): void
+  ping?(): void
 }
 
 /**
@@ -75,31 +75,16 @@ export class Mailbox {
    * The messages of this epoch that may have to be written again. Undefined if the peer cannot
    * continue its session.
    */
-  kept: ResendableMessages | undefined = undefined
-  /**
-   * The path of the last connection over which the mailbox was written in this epoch.
-   * @internal
-   */
+  resendable: ResendableMessages | undefined = undefined
+  /** The path of the last connection over which the mailbox was written in this epoch. */
   path: NetworkPath | undefined = undefined
-  /**
-   * The bytes that are in flight.
-   * @internal
-   */
+  /** The bytes that are in flight. */
   readonly inFlight = new BytesInFlight()
-  /**
-   * Undefined until the link has had something to carry in this epoch.
-   * @internal
-   */
+  /** Undefined until the link has had something to carry in this epoch. */
   estimate: LinkEstimate | undefined = undefined
-  /**
-   * The position in `inFlight` at which a new connection has last resumed the session.
-   * @internal
-   */
+  /** The position in `inFlight` at which a new connection has last resumed the session. */
   resumedPosition = 0
-  /**
-   * Undefined until a shout with the policy `keep-latest` has had to wait.
-   * @internal
-   */
+  /** Undefined until a shout with the policy `keep-latest` has had to wait. */
   latest: LatestShouts<QueuedMessage> | undefined = undefined
 
   readonly #counts: MessageCounts
@@ -151,7 +136,7 @@ export class Mailbox {
    */
   endSession(): number {
     this.estimate = undefined
-    this.kept = undefined
+    this.resendable = undefined
     this.path = undefined
     this.#isOpen = false
     this.#wire = undefined
@@ -161,20 +146,12 @@ export class Mailbox {
     return this.#written.endSession()
   }
 
-  /** @deprecated Use `endSession()`. */
-  forsake(): number {
-    return this.endSession()
-  }
-
   // Sending.
 
   /**
    * @param tag tracks the message as trackLastSend() does, without the cost of a call.
    * @returns whether the caller has to start a write.
    */
-  push(message: QueuedMessage, tag?: SendTag): boolean
-  /** @deprecated Pass a `SendTag`. */
-  push(message: QueuedMessage, work?: object): boolean
   push(message: QueuedMessage, tag?: SendTag): boolean {
     const queue = this.#queue
     const written = this.#written
@@ -197,7 +174,7 @@ export class Mailbox {
       }
       written.add(message, isCounted)
       wire.send(message, written.sequence)
-      if (this.isPingDue) wire.measure?.()
+      if (this.isPingDue) wire.ping?.()
     } else {
       queue.push(message)
     }
@@ -305,11 +282,6 @@ export class Mailbox {
     return this.#queue.replyCount >= REPLIES_MAX
   }
 
-  /** @deprecated Use `isAnswerQueueFull`. */
-  get answered(): boolean {
-    return this.isAnswerQueueFull
-  }
-
   /**
    * Whether a member list can be queued. Such lists may use only half of the room for replies. The
    * rest is for PING-OK, which a peer waits for in synced() (members.md 1.4).
@@ -321,7 +293,6 @@ export class Mailbox {
   /**
    * Holds a `keep-latest` shout outside the queue, where a newer one can replace it. The caller
    * first drops any shout that is held for this group.
-   * @internal
    */
   keepLatest(group: string, message: QueuedMessage): void {
     this.latest ??= new LatestShouts(this.#counts)
@@ -410,7 +381,7 @@ export class Mailbox {
   queueConfirmingPing(): boolean {
     if (!this.#hasContentSincePing) return false
     this.#hasContentSincePing = false
-    const mustWrite = this.push({ type: 'ping', bytes: 0, holders: 0 })
+    const mustWrite = this.push({ type: 'ping', bytes: 0, referenceCount: 0 })
     this.#confirmingPingNumber = this.pingCount
     return mustWrite
   }
@@ -420,25 +391,12 @@ export class Mailbox {
     return this.#written.answerCount < this.#confirmingPingNumber
   }
 
-  /** @deprecated Use `queueConfirmingPing()`. */
-  ask(): boolean {
-    return this.queueConfirmingPing()
-  }
-
-  /** @deprecated Use `awaitsConfirmingPing`. */
-  get asked(): boolean {
-    return this.awaitsConfirmingPing
-  }
-
   /** The peer answered the oldest open ZRE PING, so it has read everything before that PING. */
   confirmPing(): void {
     this.#written.confirmPing()
   }
 
-  /**
-   * Whether the oldest unanswered ZRE PING comes after this position in the stream.
-   * @internal
-   */
+  /** Whether the oldest unanswered ZRE PING comes after this position in the stream. */
   isPingBehind(mark: Mark): boolean {
     const ping = this.#written.oldestPingMark
     return ping === undefined ? this.#queue.pingCount > 0 : ping.messages > mark.messages
@@ -458,7 +416,6 @@ export class Mailbox {
    * Whether to insert a PING after this message (links.md 1.3). A short burst gets none, because
    * the program may exit right after sending it. If the PONG then reaches the closed socket, our
    * kernel resets the connection and discards the data that it has not sent yet.
-   * @internal
    */
   get isPingDue(): boolean {
     const { position, unconfirmedBytes } = this.inFlight
@@ -471,7 +428,6 @@ export class Mailbox {
   /**
    * Returns the estimate, which the first call creates.
    * @param idleRoundTripMs the last round trip without a queue.
-   * @internal
    */
   estimateLink(idleRoundTripMs: number | undefined, now: number): LinkEstimate {
     this.estimate ??= new LinkEstimate(idleRoundTripMs, now)
@@ -480,10 +436,7 @@ export class Mailbox {
 
   // What a stop or an exit has to deliver.
 
-  /**
-   * Tracks the last message, so that a stop waits for it (tracked-sends.ts).
-   * @internal
-   */
+  /** Tracks the last message, so that a stop waits for it (tracked-sends.ts). */
   trackLastSend(tag: SendTag): void {
     this.#trackedSends.add(tag, this.contentCount)
   }
@@ -492,17 +445,13 @@ export class Mailbox {
    * Follows the last send that is tracked now. Later sends do not change the result.
    * @param ignored a tag whose sends do not count.
    * @returns a function that gives its tag, or undefined once the peer has confirmed it.
-   * @internal
    */
   watchTrackedSend(ignored?: SendTag): () => SendTag | undefined {
     const { tag, contents } = this.#trackedSends.last(ignored)
     return () => (this.#isSettled(contents) ? undefined : tag)
   }
 
-  /**
-   * The tag of the last tracked send, if that still waits in the queue.
-   * @internal
-   */
+  /** The tag of the last tracked send, if that still waits in the queue. */
   queuedTag(ignored?: SendTag): SendTag | undefined {
     const { tag, contents } = this.#trackedSends.last(ignored)
     return this.#written.contentCount < Math.min(contents, this.contentCount) ? tag : undefined
@@ -510,7 +459,6 @@ export class Mailbox {
 
   /**
    * The tag of the last tracked send, unless the peer has confirmed it or has answered a later one.
-   * @internal
    */
   unreadTag(ignored?: SendTag): SendTag | undefined {
     const send = this.#trackedSends.last(ignored)
@@ -518,25 +466,7 @@ export class Mailbox {
     return isRead ? undefined : send.tag
   }
 
-  /** @deprecated Pass a tag to `push()`. */
-  markWork(work: object): void {
-    this.trackLastSend(work as SendTag)
-  }
-
-  /** @deprecated Use `lastDeliveries.watchUnconfirmed()` of `Harmony`. */
-  watchWork(ignored?: object): () => object | undefined {
-    return this.watchTrackedSend(ignored as SendTag | undefined)
-  }
-
-  /** @deprecated Use `lastDeliveries.listUnsent()` of `Harmony`. */
-  waitingWork(ignored?: object): object | undefined {
-    return this.queuedTag(ignored as SendTag | undefined)
-  }
-
-  /**
-   * The peer has replied to the message that ends here, for example to a call.
-   * @internal
-   */
+  /** The peer has replied to the message that ends here, for example to a call. */
   handleRead(position: QueuePosition): void {
     // The position was noted when the message was queued. If earlier messages were dropped from the
     // queue after that, it can lie beyond all that was written, and then it proves nothing.
@@ -546,7 +476,6 @@ export class Mailbox {
   /**
    * How many bytes were written after the last message that the peer has replied to. Infinity if it
    * has confirmed later messages since, so that the reply is of no use any more.
-   * @internal
    */
   get unreadBytes(): number {
     const { contents = -1, bytes = 0 } = this.#trackedSends.answered ?? {}

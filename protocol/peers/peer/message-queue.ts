@@ -82,7 +82,7 @@ export class MessageQueue {
     this.largestBytes = Math.max(this.largestBytes, message.bytes)
     this.#counts.sent++
     this.#counts.waiting++
-    if (message.holders++ === 0) this.#counts.waitingBytes += message.bytes
+    if (message.referenceCount++ === 0) this.#counts.waitingBytes += message.bytes
 
     const { queueBytesMax, queueMessagesMax } = this.limits
     const bytesMax = Math.min(CONGESTED_BYTES_MAX, queueBytesMax / CONGESTED_SHARE)
@@ -183,7 +183,7 @@ export class MessageQueue {
     this.#inFlight.remove(message)
     this.bytes -= message.bytes
     this.#counts.waiting--
-    if (--message.holders === 0) this.#counts.waitingBytes -= message.bytes
+    if (--message.referenceCount === 0) this.#counts.waitingBytes -= message.bytes
   }
 }
 

@@ -41,11 +41,8 @@ export type PeerState =
   | 'silent'
   | 'gone'
 
-/**
- * The state of the connection over which this node sends to a peer. Only earlier versions use
- * `asking`.
- */
-export type OutboundState = 'down' | 'dialling' | 'asking' | 'up'
+/** The state of the connection over which this node sends to a peer. */
+export type OutboundState = 'down' | 'dialling' | 'up'
 
 /** A snapshot of another node. It does not change: get a new one by `lyre.peer(uuid)`. */
 export interface Peer {
@@ -214,7 +211,7 @@ export class PeerRecord {
 
   /** Whether the peer notices by itself if its connection is dead (harmony.md 4.12). */
   get detectsDeadConnections(): boolean {
-    return this.resumption.reportsProgress && this.hasBothDirections
+    return this.resumable && this.hasBothDirections
   }
 
   /** Whether its HELLO is valid. */

@@ -12,16 +12,13 @@ import type { SendTag } from './tracked-sends.ts'
 export type QueuedMessage = ZreCommand & {
   /** Bytes of its content; 0 for messages that are not the application's. */
   readonly bytes: number
-  /** Reference count: the number of mailboxes in which it waits. */
-  holders: number
+  /** The number of mailboxes in which it waits. */
+  referenceCount: number
   /** Only for messages that can be withdrawn. */
   signal?: Withdrawal
   /** Takes turns with the other senders on a busy link. Missing for the program. */
   sender?: string
-  /**
-   * The tag of a shout with the policy `keep-latest`, which is tracked only once it leaves.
-   * @internal
-   */
+  /** The tag of a shout with the policy `keep-latest`, which is tracked only once it leaves. */
   tag?: SendTag
 }
 

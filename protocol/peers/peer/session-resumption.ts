@@ -1,5 +1,5 @@
 // Session resumption: counts the messages between this node and a Lyre node, so that their session
-// ("session") can continue over another connection without lost or duplicate messages.
+// can continue over another connection without lost or duplicate messages.
 // Spec: harmony.md 5.7, zmtp.md 8.
 
 import type { Uuid } from '../../base/bytes.ts'
@@ -17,9 +17,6 @@ export interface InboundIdentity {
    * session have one.
    */
   readonly token: SessionToken | undefined
-  readonly reportsProgress: boolean
-  readonly keepsRoll: boolean
-  readonly tellsStatus: boolean
   readonly claim?: Claim | undefined
 }
 
@@ -37,14 +34,8 @@ export interface SessionOffer {
   readonly told: number
   /** How many of our messages the peer had received at the time of the handshake. */
   readonly read: number
-  /** Whether the peer reports progress while it reads (zmtp.md 8.7). */
-  readonly reportsProgress?: boolean
-  /** Whether the peer can act as a monitor for indirect heartbeats (zmtp.md 9.1). */
-  readonly keepsRoll?: boolean
-  /** Whether the peer answers status requests (zmtp.md 10.1). */
-  readonly tellsStatus?: boolean
   /** Set if the messages of the peer do not get through (zmtp.md 10.2). */
-  readonly jam?: StallReport | undefined
+  readonly stall?: StallReport | undefined
   /**
    * For a connection that the peer dialled: proves later that another connection comes from the
    * same peer.
@@ -55,9 +46,6 @@ export interface SessionOffer {
 /** What the handshakes with one peer have agreed, and how many of its messages have arrived. */
 export class SessionResumption {
   #isAgreed = false
-  #reportsProgress = false
-  #keepsRoll = false
-  #tellsStatus = false
   #token: SessionToken | undefined = undefined
   #received = 0
   /** How many of the next messages are duplicates to skip. */
@@ -78,21 +66,6 @@ export class SessionResumption {
     return this.#isAgreed
   }
 
-  /** Whether the peer reports progress while it reads our data. */
-  get reportsProgress(): boolean {
-    return this.#reportsProgress
-  }
-
-  /** Whether the peer can act as a monitor for indirect heartbeats. */
-  get keepsRoll(): boolean {
-    return this.#keepsRoll
-  }
-
-  /** Whether the peer answers status requests. */
-  get tellsStatus(): boolean {
-    return this.#tellsStatus
-  }
-
   /**
    * Proves that a connection comes from the peer. Undefined unless its HELLO came over a connection
    * that it dialled.
@@ -109,17 +82,11 @@ export class SessionResumption {
   /** The handshake of our connection is done. */
   handleReached(offer: SessionOffer | undefined): void {
     this.#isAgreed = offer !== undefined
-    this.#reportsProgress = offer?.reportsProgress === true
-    this.#keepsRoll = offer?.keepsRoll === true
-    this.#tellsStatus = offer?.tellsStatus === true
     this.#reportedCount = offer?.continues ? offer.told : undefined
   }
 
   /** A connection of the peer begins a session. */
-  handleAccepted({ token, reportsProgress, keepsRoll, tellsStatus }: InboundIdentity): void {
-    this.#reportsProgress = reportsProgress
-    this.#keepsRoll = keepsRoll
-    this.#tellsStatus = tellsStatus
+  handleAccepted({ token }: InboundIdentity): void {
     this.#isAgreed = token !== undefined
     this.#token = token
     this.#read = undefined
@@ -185,7 +152,8 @@ export class SessionResumption {
     // If we have no token from the peer, its handshake has proved that it knows the token of our
     // last HELLO.
     const isProved = isNew && this.#token === undefined
-    const isAboutLast = isProved || read === 0 || epoch <= 1 || (mailbox.kept?.confirmed ?? 0) > 0
+    const isAboutLast =
+      isProved || read === 0 || epoch <= 1 || (mailbox.resendable?.confirmed ?? 0) > 0
     return isAboutLast && canHaveRead(mailbox, read)
   }
 
@@ -201,6 +169,6 @@ export class SessionResumption {
  * Whether a peer can have this many of our messages: at least those that it confirmed, at most
  * those that were written.
  */
-export function canHaveRead({ kept, writtenCount }: Mailbox, count: number): boolean {
-  return count >= (kept?.confirmed ?? 0) && count <= writtenCount
+export function canHaveRead({ resendable, writtenCount }: Mailbox, count: number): boolean {
+  return count >= (resendable?.confirmed ?? 0) && count <= writtenCount
 }

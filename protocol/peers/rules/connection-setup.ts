@@ -66,7 +66,7 @@ export function handleReached(
   connection: ConnectionId,
   up: Up,
 ): void {
-  const { uuid, contact: session } = up
+  const { uuid, session } = up
   if (peer.isSeed && uuid !== undefined && !identify(state, peer, uuid)) return
   if (uuid !== peer.uuid && (uuid !== undefined || peer.hasNamedInbox || isDeviceUuid(peer.uuid))) {
     state.count('wrong-owner')
@@ -74,10 +74,10 @@ export function handleReached(
     return
   }
 
-  const { kept } = peer.mailbox
+  const { resendable } = peer.mailbox
   const isContinued =
-    kept !== undefined && session?.continues && canHaveRead(peer.mailbox, session.read)
-  if (peer.present && kept !== undefined && !isContinued) {
+    resendable !== undefined && session?.continues && canHaveRead(peer.mailbox, session.read)
+  if (peer.present && resendable !== undefined && !isContinued) {
     // The peer has entered, but the node that answers at its endpoint cannot resume the session. It
     // may be an impostor, so it gets none of the messages.
     leaveEndpoint(state, peer, { reason: 'it does not know this contact', isForgotten: true })
@@ -123,17 +123,10 @@ function leaveEndpoint(state: PeerMachineState, peer: PeerRecord, failure: DialF
 
 /** A connection was accepted. */
 export function handleInbound(state: PeerMachineState, connection: ConnectionId, up: Up): void {
-  const { uuid, address, contact: session, claim } = up
+  const { uuid, address, session, claim } = up
   if (uuid === undefined || uuid === state.options.uuid) {
     state.count('arrival-identity')
     state.connections.close(connection, 'it did not identify itself as another ZRE node')
-    return
-  }
-
-  // Only an older Lyre sends a sequence to resume its session.
-  if (up.sequence !== undefined) {
-    state.count('return-refused')
-    state.connections.close(connection, 'a contact with an older Lyre begins again')
     return
   }
 
@@ -154,8 +147,7 @@ export function handleInbound(state: PeerMachineState, connection: ConnectionId,
   if (previous !== undefined)
     closePending(state, previous, 'its node continues over a new connection')
 
-  const { reportsProgress = false, keepsRoll = false, tellsStatus = false } = session ?? {}
-  const identity = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus, claim }
+  const identity = { uuid, address, token, claim }
   const { pending, evicted } = state.pendingConnections.add(connection, identity, state.now)
   if (pending === undefined || evicted !== undefined) {
     const reason = 'too many connections without a HELLO, and most come from its address'
@@ -181,7 +173,7 @@ function handleContinued(
   // Close a connection whose handshake is stale: a newer one was accepted (ids count down: -1, -2,
   // ...), or the peer has confirmed more messages since it dialled.
   const isDelayed = inboundId !== undefined && connection > inboundId
-  if (isDelayed || (isShareable && read < (peer.mailbox.kept?.confirmed ?? 0))) {
+  if (isDelayed || (isShareable && read < (peer.mailbox.resendable?.confirmed ?? 0))) {
     state.connections.close(connection, 'its handshake was delayed')
     return
   }

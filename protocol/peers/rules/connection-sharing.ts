@@ -71,9 +71,12 @@ function share(
   if (inboundId === undefined || !mayShare(peer)) return
 
   state.connections.closeOutbound(peer, 'its own connection is used in both directions')
-  const { kept } = peer.mailbox
+  const { resendable } = peer.mailbox
   const epoch = peer.epoch + (state.greeted.has(peer.uuid) ? 1 : 0)
-  if (kept !== undefined && !peer.resumption.hasReportedCount(peer.mailbox, epoch, { isNew })) {
+  if (
+    resendable !== undefined &&
+    !peer.resumption.hasReportedCount(peer.mailbox, epoch, { isNew })
+  ) {
     const reason = 'it has to say what it has read'
     if (isNew) {
       state.end(peer, { cause: 'link', reason: 'it does not know this contact' })
@@ -86,7 +89,7 @@ function share(
 
   peer.addressBook.handleShared(state.now, { isNew })
   state.connections.share(peer, inboundId)
-  if (kept === undefined && !peer.present) {
+  if (resendable === undefined && !peer.present) {
     sendHello(state, peer)
     return
   }

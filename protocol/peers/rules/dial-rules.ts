@@ -115,10 +115,14 @@ export function dial(state: PeerMachineState, peer: PeerRecord): void {
 function begin(state: PeerMachineState, peer: PeerRecord): void {
   const connection = state.connections.dial(peer)
   const { endpoint, uuid, resumption, mailbox } = peer
-  const { kept } = mailbox
+  const { resendable } = mailbox
   const stall = state.stalledSessions.claimFor(peer, state.now)
-  const continues = kept && { kept, received: resumption.received, ...(stall && { jam: stall }) }
-  state.effects.push({ type: 'dial', connection, endpoint, sequence: undefined, continues })
+  const continues = resendable && {
+    resendable,
+    received: resumption.received,
+    ...(stall && { stall }),
+  }
+  state.effects.push({ type: 'dial', connection, endpoint, continues })
   state.trace({ type: 'dial', uuid, endpoint })
 }
 
@@ -191,7 +195,7 @@ function mayLackHello(
   { addressBook, mailbox, outbound }: PeerRecord,
 ): boolean {
   const isRecent = 'downAt' in outbound && now - outbound.downAt < options.expiredTimeoutMs / 2
-  return isRecent && addressBook.hasShared && mailbox.kept?.confirmed === 0
+  return isRecent && addressBook.hasShared && mailbox.resendable?.confirmed === 0
 }
 
 /**

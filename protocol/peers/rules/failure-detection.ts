@@ -179,7 +179,7 @@ function watchConnection(state: PeerMachineState, peer: PeerRecord): 'stalled' |
   const { now, options } = state
   const { liveness, mailbox } = peer
   if (peer.backoff.handleConnected(now)) state.refusals.forget(peer.endpoint)
-  if (!peer.resumption.reportsProgress) return undefined
+  if (!peer.resumable) return undefined
   const request = state.confirmations.requestTo(peer)
   if (request === undefined) {
     if (peer.detectsDeadConnections) liveness.trustBeacons(options, now)
@@ -249,7 +249,8 @@ function isUnasked(state: PeerMachineState, peer: PeerRecord): boolean {
 function sendKeepalive(state: PeerMachineState, peer: PeerRecord): void {
   if (!peer.liveness.takeKeepalive(state.options, state.now)) return
   const { outboundId: connection, canAnswerPing } = peer
-  if (connection !== undefined && canAnswerPing) state.effects.push({ type: 'measure', connection })
+  if (connection !== undefined && canAnswerPing)
+    state.effects.push({ type: 'zmtp-ping', connection })
 }
 
 /** Marks a peer that has not entered as unreachable after a while, and forgets it later. */

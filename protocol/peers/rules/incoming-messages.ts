@@ -51,7 +51,7 @@ export function handleCommand(
       if (isUnheard(state, peer))
         renew(state, peer, 'link', 'the peer does not receive what we write')
       if (peer.mailbox.isAnswerQueueFull) state.count('ping-unanswered')
-      else post(state, peer, { type: 'ping-ok', bytes: 0, holders: 0 })
+      else post(state, peer, { type: 'ping-ok', bytes: 0, referenceCount: 0 })
       break
 
     case 'goodbye':
@@ -149,7 +149,7 @@ function handleElection(state: PeerMachineState, peer: PeerRecord, message: Elec
     return
   }
   if (peer.mailbox.isAnswerQueueFull) state.count('election-unanswered')
-  else post(state, peer, { ...answerTo(message), bytes: 0, holders: 0 })
+  else post(state, peer, { ...answerTo(message), bytes: 0, referenceCount: 0 })
   const leader = type === 'leader' ? state.peers.get(uuid) : undefined
   if (leader !== undefined && state.groups.elect(group, leader)) {
     state.effects.push({ type: 'leader', peer: leader.view(), group })

@@ -27,10 +27,10 @@ export function requestHeartbeatLists(state: PeerMachineState): void {
   const freshMs = quietMs(options)
   let unheardCount = 0
   for (const peer of state.peers.values()) {
-    if (now - peer.liveness.beaconAt >= freshMs && keepsRoll(peer)) unheardCount++
+    if (now - peer.liveness.beaconAt >= freshMs && hasHeartbeatList(peer)) unheardCount++
   }
   if (unheardCount <= FEW_PEERS) return
-  const peers = [...state.peers.values()].filter(keepsRoll)
+  const peers = [...state.peers.values()].filter(hasHeartbeatList)
   const intervalMs = freshMs * INTERVAL_SHARE
   const stepMs = sweepIntervalMs(options)
   const due = watchersAmong(state, peers)
@@ -40,13 +40,17 @@ export function requestHeartbeatLists(state: PeerMachineState): void {
   // no gap.
   for (const peer of due.slice(0, Math.ceil((WATCHER_COUNT * stepMs) / intervalMs))) {
     const connection = peer.outboundId as ConnectionId
-    state.effects.push({ type: 'roll', connection, command: heartbeatLists.call(peer, now) })
+    state.effects.push({
+      type: 'heartbeat-list',
+      connection,
+      command: heartbeatLists.call(peer, now),
+    })
     sendZmtpPing(state, peer)
   }
 }
 
-function keepsRoll({ present, resumption }: PeerRecord): boolean {
-  return present && resumption.keepsRoll
+function hasHeartbeatList({ present, resumable }: PeerRecord): boolean {
+  return present && resumable
 }
 
 /**
@@ -81,7 +85,7 @@ export function handleHeartbeatCommand(
   command: HeartbeatListRequest | HeartbeatList,
 ): void {
   if (!peer.present) return
-  if (command.type === 'roll') {
+  if (command.type === 'heartbeat-list') {
     handleHeartbeatList(state, peer, command)
     return
   }
@@ -91,7 +95,7 @@ export function handleHeartbeatCommand(
     Math.ceil(quietMs(state.options)),
     state.now,
   )
-  state.effects.push({ type: 'roll', connection, command: list })
+  state.effects.push({ type: 'heartbeat-list', connection, command: list })
 }
 
 function handleHeartbeatList(

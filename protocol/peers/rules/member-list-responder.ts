@@ -28,7 +28,7 @@ const OBSERVER_HEADER = 'lyre-observer'
 /** The discovery sources that mean that a node announces itself publicly. */
 const ANNOUNCING: readonly Source[] = ['beacon', 'gossip', 'mdns']
 
-/** Asks a Lyre node for its list. Earlier versions do not answer. */
+/** Asks a Lyre node for its list. */
 export function askMembers(state: PeerMachineState, peer: PeerRecord, group: string): void {
   const { messageBytesMax = Number.POSITIVE_INFINITY } = state.options.limits
   const bytesMax = Math.max(0, Math.min(LIST_BYTES_MAX, messageBytesMax - HEADER_BYTES_MAX))
@@ -173,5 +173,11 @@ function memberOf(state: PeerMachineState, peer: PeerRecord, group: string): Mem
 }
 
 function send(state: PeerMachineState, peer: PeerRecord, bytes: Uint8Array): void {
-  post(state, peer, { type: 'shout', group: MEMBERS_GROUP, content: [bytes], bytes: 0, holders: 0 })
+  post(state, peer, {
+    type: 'shout',
+    group: MEMBERS_GROUP,
+    content: [bytes],
+    bytes: 0,
+    referenceCount: 0,
+  })
 }

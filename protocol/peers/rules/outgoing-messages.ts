@@ -26,7 +26,7 @@ export function whisper(
 ): number {
   if (peer === undefined || !peer.present) return 0
   const bytes = isOfLog(content[0]) ? 0 : sizeOf(content)
-  const message: QueuedMessage = { type: 'whisper', content, bytes, holders: 0 }
+  const message: QueuedMessage = { type: 'whisper', content, bytes, referenceCount: 0 }
   if (signal !== undefined) message.signal = signal
   if (sender !== undefined) message.sender = sender
   if (bytes > LARGE_BYTES) state.longQueues.handleLarge(peer, bytes)
@@ -48,7 +48,7 @@ export function shout(
     group,
     content,
     bytes: sizeOf(content),
-    holders: 0,
+    referenceCount: 0,
   }
   const policy = state.mailboxLimiter.policyOf(group)
   if (policy === 'keep-latest') return shoutLatest(state, group, message, tag)
@@ -137,7 +137,7 @@ export function sendGroupChange(
     group,
     status: state.groups.ownStatus,
     bytes: 0,
-    holders: 0,
+    referenceCount: 0,
   }
   for (const peer of state.peers.values()) post(state, peer, message)
 }
@@ -153,7 +153,7 @@ export function post(
   tag?: SendTag,
 ): number {
   // A peer that has our HELLO but no connection gets the message over its next connection.
-  if (!peer.isUp && peer.mailbox.kept === undefined && !peer.present) return 0
+  if (!peer.isUp && peer.mailbox.resendable === undefined && !peer.present) return 0
   const slowest = state.mailboxLimiter.slowest(peer, message, state.peers)
   if (slowest !== undefined) endSlowest(state, slowest)
   if (slowest === peer) return 0
@@ -174,7 +174,7 @@ export function write(state: PeerMachineState, { outboundId: connection }: PeerR
  * @returns false if there is no connection to the peer.
  */
 export function sendZrePing(state: PeerMachineState, peer: PeerRecord): boolean {
-  return peer.isUp && post(state, peer, { type: 'ping', bytes: 0, holders: 0 }) > 0
+  return peer.isUp && post(state, peer, { type: 'ping', bytes: 0, referenceCount: 0 }) > 0
 }
 
 /** Asks a peer by a ZMTP PING what it has read, if it can answer one. */
@@ -182,7 +182,7 @@ export function sendZmtpPing(state: PeerMachineState, peer: PeerRecord): void {
   const { outboundId: connection, canAnswerPing } = peer
   if (connection === undefined || !canAnswerPing) return
   if (state.confirmations.request(peer, state.now))
-    state.effects.push({ type: 'measure', connection })
+    state.effects.push({ type: 'zmtp-ping', connection })
 }
 
 /** The answer to a ZMTP PING. */

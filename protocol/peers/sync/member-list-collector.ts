@@ -35,7 +35,7 @@ interface Witness {
  */
 const WITNESS_COUNT = 2
 /**
- * Nodes that have just started and earlier versions cannot serve as witnesses, so more peers are
+ * Nodes that have just started cannot serve as witnesses, so more peers are
  * tried.
  */
 const ASKED_MAX = 8
@@ -118,8 +118,8 @@ export class MemberListCollector {
   }
 
   /**
-   * Asks a peer if more witnesses are needed. An earlier version of Lyre passes its barrier without
-   * sending a list.
+   * Asks a peer if more witnesses are needed. A peer whose queue has no room passes its barrier
+   * without sending a list.
    * @param hasPassed whether another peer has passed its barrier.
    * @returns whether the peer was asked.
    */

@@ -82,6 +82,6 @@ export class SyncBarriers {
   #ping(peer: PeerRecord, barrier: Barrier): void {
     const { pingCount, answerCount } = peer.mailbox
     if (pingCount >= barrier.pingCount || answerCount < pingCount) return
-    post(this.#state, peer, { type: 'ping', bytes: 0, holders: 0 })
+    post(this.#state, peer, { type: 'ping', bytes: 0, referenceCount: 0 })
   }
 }

@@ -15,7 +15,13 @@ const HEARTBEATS = [
   [0x00, 0xaa, 0xa1, 0x06],
   [0x00, 0xaa, 0xa1, 0x07],
 ]
-const HEARTBEAT_TYPES: readonly unknown[] = ['ping', 'pong', 'ping-ok', 'roll-call', 'roll']
+const HEARTBEAT_TYPES: readonly unknown[] = [
+  'ping',
+  'pong',
+  'ping-ok',
+  'heartbeat-list-request',
+  'heartbeat-list',
+]
 
 /** The name under which the airtime of a node is reported. */
 export function airtimeNameOf(node: SimulatedNode): string {

@@ -19,7 +19,7 @@ import type { LyreEvent } from '../reporting/events.ts'
 /** The node internals that a describer needs. */
 export interface WithDescriber {
   describer: Describer | undefined
-  readonly harmony: Pick<Harmony, 'peers' | 'tellsStatus'>
+  readonly harmony: Pick<Harmony, 'peers' | 'isLyre'>
   readonly settings: { readonly limits: { readonly messageBytesMax: number } }
   openChannels(): Channels
   sendQueuesOf(sender: string): SendQueues
@@ -107,7 +107,7 @@ export class Describer {
 
   /** Being in the group is not enough, because some Zyre programs join every group. */
   #addAsker(uuid: Uuid): void {
-    if (this.#node.harmony.tellsStatus(uuid)) this.#askers.set(uuid, undefined)
+    if (this.#node.harmony.isLyre(uuid)) this.#askers.set(uuid, undefined)
   }
 
   #handleChange(): void {

@@ -69,7 +69,7 @@ export class Meter implements NodePart {
     change: ConnectionNotice,
     uuid: Uuid | undefined,
   ): void {
-    if (change.type !== 'measured') {
+    if (change.type !== 'pong') {
       const key = `${isAccepted(connection) ? 'in' : 'out'} ${change.type}`
       this.#connectionChanges.set(key, (this.#connectionChanges.get(key) ?? 0) + 1)
       return

@@ -24,7 +24,7 @@ export interface ReporterNode {
    * Whether a peer has announced support for status messages. Joining the group is not enough: some
    * programs join every group.
    */
-  tellsStatus(uuid: Uuid): boolean
+  isLyre(uuid: Uuid): boolean
   send(uuid: Uuid, message: Uint8Array): void
   /**
    * Ends the problems about lost data, if this group acknowledges them and the peer has the right
@@ -67,7 +67,7 @@ export class StatusReporter {
   handleEvent(event: LyreEvent): void {
     if (event.type === 'join' && event.group === GROUP) {
       const { uuid } = event.peer
-      if (this.#node.tellsStatus(uuid)) this.#askers.add(uuid)
+      if (this.#node.isLyre(uuid)) this.#askers.add(uuid)
       this.#send(uuid)
       this.#watchClock(this.#askers.size > 1)
     } else if (event.type === 'join' && event.group.startsWith(`${GROUP}/`)) {

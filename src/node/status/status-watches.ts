@@ -48,7 +48,7 @@ export interface StatusWatchEvents {
 export interface WatchingNode {
   now(): number
   peers(): Peer[]
-  tellsStatus(uuid: Uuid): boolean
+  isLyre(uuid: Uuid): boolean
   wall(): number
   openChannel(name: string): Channel
   /** Counts something that was ignored. */
@@ -195,7 +195,7 @@ export class StatusWatches {
   #statusOf(peer: Peer): PeerStatus {
     const received = this.#received.get(peer.uuid)
     if (received === undefined) {
-      return { peer, state: this.#node.tellsStatus(peer.uuid) ? 'pending' : 'unknown', ...NOTHING }
+      return { peer, state: this.#node.isLyre(peer.uuid) ? 'pending' : 'unknown', ...NOTHING }
     }
     const {
       status: { wallMs: _, lyreVersion = null, ...status },

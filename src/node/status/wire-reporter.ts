@@ -95,7 +95,7 @@ export class WireReporter implements NodePart {
   handleConnection(connection: ConnectionId, change: ConnectionNotice): void {
     const { type } = change
     switch (type) {
-      case 'measured':
+      case 'pong':
         return
       case 'dial':
         this.#reportConnection(connection, type, change.endpoint)
@@ -141,7 +141,7 @@ export class WireReporter implements NodePart {
 
 /** A message without the fields that it only needs in the queue. */
 function plain(message: ZreMessage): ZreMessage {
-  if (!('holders' in message)) return message
-  const { holders: _, bytes: __, ...rest } = message as ZreMessage & Record<string, unknown>
+  if (!('referenceCount' in message)) return message
+  const { referenceCount: _, bytes: __, ...rest } = message as ZreMessage & Record<string, unknown>
   return rest as ZreMessage
 }

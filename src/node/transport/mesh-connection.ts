@@ -65,13 +65,12 @@ export const STRANGER_BYTES_MAX = HELLO_BYTES_MAX + 64
 /** An event of a connection. Messages are separate. */
 export type ConnectionEvent =
   /**
-   * The handshake is done. `sequence`: the message after which an older Lyre wants to resume.
+   * The handshake is done.
    * `agreement`: what the handshake settled about resuming the session, if both sides support that.
    */
   | {
       readonly type: 'ready'
       readonly uuid: Uuid | undefined
-      readonly sequence: number | undefined
       readonly agreement: (Agreement & SessionOffer) | undefined
       readonly claim?: Claim | undefined
     }
@@ -101,7 +100,7 @@ export interface ConnectionOwner {
   read(connection: MeshConnection, bytes: number, now: number): void
   drain(connection: MeshConnection): void
   /** Queues a PING behind the messages that the connection has queued so far. */
-  measure(connection: MeshConnection): void
+  ping(connection: MeshConnection): void
   close(connection: MeshConnection, reason: string, nobodyListens: boolean): void
 }
 
@@ -368,8 +367,8 @@ export abstract class MeshConnection
   }
 
   /** Puts a ZMTP PING between two messages, to measure how long the queue before it takes. */
-  measure(): void {
-    if (this.#takesManyPings && (this.#pings?.length ?? 0) < PINGS_MAX) this.owner.measure(this)
+  ping(): void {
+    if (this.#takesManyPings && (this.#pings?.length ?? 0) < PINGS_MAX) this.owner.ping(this)
   }
 
   /**

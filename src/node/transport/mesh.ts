@@ -427,7 +427,7 @@ export class Mesh {
       drain: (connection) => {
         if (connection.live) this.#flush(connection)
       },
-      measure: (connection) =>
+      ping: (connection) =>
         this.#confirmationRequests.send(connection, this.#mailboxOf(connection)),
       close: (connection, reason, nobodyListens) => this.#lose(connection, reason, nobodyListens),
     }
@@ -593,8 +593,8 @@ export class Mesh {
       switch (event.type) {
         case 'ready':
         case 'pong':
-        case 'roll-call':
-        case 'roll':
+        case 'heartbeat-list-request':
+        case 'heartbeat-list':
         case 'passed':
         case 'closed':
           this.#handleEvent(connection, event, now)
@@ -678,7 +678,7 @@ export class Mesh {
       case 'ready': {
         connection.handleReady()
         this.#handshakes.free(id)
-        const { uuid, sequence, agreement: session, claim } = event
+        const { uuid, agreement: session, claim } = event
         connection.uuid = uuid
         if (session !== undefined) connection.agree(session)
 
@@ -692,9 +692,8 @@ export class Mesh {
           uuid,
           address,
           answers,
-          sequence,
           localAddress,
-          contact: session,
+          session,
         } as const
         this.#handlers.changed(id, claim === undefined ? up : { claim, ...up })
         break
@@ -709,14 +708,14 @@ export class Mesh {
         const roundTripMs = Math.max(0, now - ping.at)
         const { mark } = ping
         const incomingBytes = connection.receivedBytes - ping.receivedBytes
-        this.#handlers.changed(id, { type: 'measured', roundTripMs, mark, incomingBytes })
+        this.#handlers.changed(id, { type: 'pong', roundTripMs, mark, incomingBytes })
         // The confirmed bytes make room for more.
         if (connection.live) this.#schedule(connection)
         break
       }
 
-      case 'roll-call':
-      case 'roll':
+      case 'heartbeat-list-request':
+      case 'heartbeat-list':
         this.#handlers.heartbeatCommand(id, event, now)
         break
       case 'passed':
@@ -837,17 +836,17 @@ export class Mesh {
     mailbox.path = connection
     if (!connection.resumable) return
     connection.startResendBuffer()
-    const { kept } = mailbox
-    mailbox.kept = connection
-    if (kept === undefined) {
+    const { resendable } = mailbox
+    mailbox.resendable = connection
+    if (resendable === undefined) {
       connection.confirmed = 0
       return
     }
     // A session keeps its token, no matter which side dialled the connection that continues it. But
     // if our HELLO has not arrived, the other side does not know that token, and gets the HELLO
     // over this connection.
-    if (connection.confirmed > 0) connection.token = kept.token
-    mailbox.confirmCount(connection.confirmed, connection.resend(kept, connection.confirmed))
+    if (connection.confirmed > 0) connection.token = resendable.token
+    mailbox.confirmCount(connection.confirmed, connection.resend(resendable, connection.confirmed))
   }
 }
 
@@ -860,7 +859,7 @@ function fill(connection: MeshConnection, mailbox: Mailbox, bytes: number): bool
     const command = mailbox.poll()
     if (command === undefined) return false
     connection.send(command, mailbox.sequence)
-    if (mailbox.isPingDue) connection.measure()
+    if (mailbox.isPingDue) connection.ping()
   } while (connection.outputBytes < bytes)
   return true
 }

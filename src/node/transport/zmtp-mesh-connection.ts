@@ -13,16 +13,14 @@ import type {
 import {
   AcceptingMechanism,
   DiallingMechanism,
-  promisesOf,
+  stallReportOf,
 } from '../../../protocol/zmtp/session-mechanism.ts'
 import { ZmtpConnection, type ZmtpMessage } from '../../../protocol/zmtp/zmtp.ts'
 import {
   contentOf,
   decodeIdentity,
-  decodeSequence,
   decodeZre,
   encodeIdentity,
-  SEQUENCE_PROPERTY,
   writeHeader,
   type ZreCommand,
   type ZreMessage,
@@ -57,7 +55,7 @@ export function zmtpConnections(
   const messageBytesMax = Math.min(STRANGER_BYTES_MAX, zmtp.messageBytesMax)
   const accepted = { ...zmtp, messageBytesMax }
   const dialled = { ...accepted, handshakeTimeoutMs: dialTimeoutMs(zmtp) }
-  const handshake = { identity, prove, random, contactWith: sessionWith }
+  const handshake = { identity, prove, random, sessionWith }
 
   const begin = (dial: Dial | undefined, terms: Terms) => {
     if (dial === undefined) {
@@ -67,7 +65,7 @@ export function zmtpConnections(
     }
 
     const { continues, endpoint } = dial
-    const known = continues && { ...continues, token: continues.kept.token }
+    const known = continues && { ...continues, token: continues.resendable.token }
     const session = new DiallingMechanism(handshake, known)
     const mechanism = membership.dial(session, endpoint, terms)
     return { session, options: { socketType: 'DEALER', mechanism, limits: dialled } } as const
@@ -173,19 +171,18 @@ class ZmtpMeshConnection extends MeshConnection {
 
       case 'ready': {
         const uuid = decodeIdentity(event.identity)
-        const sequence = decodeSequence(event.metadata.get(SEQUENCE_PROPERTY.toLowerCase()))
         const agreed = this.#session?.agreement
-        const agreement = agreed && Object.assign(promisesOf(event.metadata), agreed)
+        const agreement = agreed && { ...agreed, stall: stallReportOf(event.metadata) }
         const claim = this.#terms?.claim
         this.#session = undefined
         this.#terms = undefined
-        return { type: 'ready', uuid, sequence, agreement, claim }
+        return { type: 'ready', uuid, agreement, claim }
       }
 
       case 'pong':
         return { type: 'pong', number: decodeNumber(event.context) }
-      case 'roll-call':
-      case 'roll':
+      case 'heartbeat-list-request':
+      case 'heartbeat-list':
       case 'closed':
         return event
       default:

@@ -43,8 +43,18 @@ t.test('ELECT and LEADER are answered only to their sender (elections.md 2.1)', 
   t.strictSame(
     machine.effects().filter(({ type }) => type === 'send'),
     [
-      { type: 'send', connection: 1, command: { ...elect(2), bytes: 0, holders: 0 }, sequence: 2 },
-      { type: 'send', connection: 2, command: { ...won(2), bytes: 0, holders: 0 }, sequence: 2 },
+      {
+        type: 'send',
+        connection: 1,
+        command: { ...elect(2), bytes: 0, referenceCount: 0 },
+        sequence: 2,
+      },
+      {
+        type: 'send',
+        connection: 2,
+        command: { ...won(2), bytes: 0, referenceCount: 0 },
+        sequence: 2,
+      },
     ],
   )
 })

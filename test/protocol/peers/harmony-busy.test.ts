@@ -13,15 +13,15 @@ const BEGINS = { continues: false, told: 0, read: 0, token: 'token' }
 function loseShared({ confirmed }: { readonly confirmed: number }) {
   const machine = new Machine()
   machine.tokens.set(-1, 'token')
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact: BEGINS })
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session: BEGINS })
   const lines = machine.say(-1, helloOf(1))
   for (let at = 100; at <= 2_000; at += 100) lines.push(...machine.at(at))
-  const { kept } = machine.harmony.mailbox(-1)
-  kept.confirmed = confirmed
+  const { resendable } = machine.harmony.mailbox(-1)
+  resendable.confirmed = confirmed
   lines.push(...machine.lost(-1))
   for (const connection of [2, 3]) {
     lines.push(...machine.at(machine.now + 500))
-    lines.push(...machine.up(connection, uuidOf(1), { contact: BEGINS }))
+    lines.push(...machine.up(connection, uuidOf(1), { session: BEGINS }))
   }
   return { machine, events: lines.filter((line) => /^(enter|exit)/.test(line)) }
 }

@@ -393,32 +393,3 @@ t.test('an exit loses no work before an answered message (harmony.md 6.11)', asy
   for (const position of [after, before]) harmony.lastDeliveries.handleRead(position)
   t.strictSame(seen(), [0, 0])
 })
-
-t.test('the earlier methods for the last deliveries still work', async (t) => {
-  const machine = new Machine()
-  const { harmony } = machine
-  const work = {}
-  machine.enter(1)
-  machine.enterLyre(2)
-  for (const peer of [1, 2]) machine.whisper(peer, 'last')
-  machine.settle()
-
-  harmony.askForeign()
-  t.equal(harmony.awaited, true)
-  t.equal(harmony.watchDelivery()(), false)
-
-  harmony.markWork(uuidOf(2), work)
-  t.strictSame(harmony.watchWork()(), [{ name: 'p2', work }])
-  t.strictSame(
-    harmony.unsentWork(() => false),
-    [{ name: 'p2', work }],
-  )
-  harmony.sayGoodbye(new Set())
-  const mailbox = harmony.mailbox(2)
-  t.strictSame([mailbox.poll().type, mailbox.poll().type], ['ping', 'goodbye'])
-
-  machine.whisper(2, 'more')
-  mailbox.markWork(work)
-  t.equal(mailbox.watchWork()(), work)
-  t.equal(mailbox.waitingWork(), work)
-})

@@ -4,19 +4,23 @@ import t from 'tap'
 import { idOf } from '../../../protocol/peers/liveness/indirect-heartbeat-lists.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { wholeList } from '../../support/list-patterns.ts'
-import { NEW, Village } from '../../support/village.ts'
+import { Village } from '../../support/village.ts'
 
 const ALL = Array.from({ length: 20 }, (_, index) => index + 1)
-const ROLLS = { ...NEW, keepsRoll: true }
 
 function rollOf(peers: readonly number[], freshMs = 3_000) {
   const ids = peers.map((peer) => idOf(uuidOf(peer)))
-  return { type: 'roll', freshMs, digest: ids.reduce((sum, id) => sum + id, 0), ids } as const
+  return {
+    type: 'heartbeat-list',
+    freshMs,
+    digest: ids.reduce((sum, id) => sum + id, 0),
+    ids,
+  } as const
 }
 
 /** Twenty peers without beacons, whose rolls list all of them. */
 function withoutBeacons(): Village {
-  const village = new Village(ALL.length, ROLLS)
+  const village = new Village(ALL.length)
   village.running.clear()
   village.roll = () => rollOf(ALL)
   village.until(10_000)
@@ -24,16 +28,20 @@ function withoutBeacons(): Village {
 }
 
 const calledIn = (lines: readonly string[]) =>
-  lines.filter((line) => line.includes('roll')).map((line) => Number(line.split(' ')[2]))
+  lines.filter((line) => line.includes('heartbeat-list')).map((line) => Number(line.split(' ')[2]))
 
 t.test(
   'a roll lists those that have called within 3 s (harmony.md 10.1, zmtp.md 9.3)',
   async (t) => {
-    const village = new Village(3, ROLLS)
+    const village = new Village(3)
     const { machine } = village
     const call = (peer: number, digest = 0) => {
-      machine.harmony.handleHeartbeatList(-peer, { type: 'roll-call', digest }, machine.now)
-      return machine.effects().find(({ type }) => type === 'roll')?.command
+      machine.harmony.handleHeartbeatList(
+        -peer,
+        { type: 'heartbeat-list-request', digest },
+        machine.now,
+      )
+      return machine.effects().find(({ type }) => type === 'heartbeat-list')?.command
     }
     t.strictSame(call(1), rollOf([1]))
     village.until(2_000)
@@ -49,16 +57,12 @@ t.test('without beacons, the two first peers are called in turn (harmony.md 10.2
   t.strictSame(calledIn(withoutBeacons().until(14_000)), [2, 1, 2, 1])
 })
 
-t.test(
-  'nobody is called among beacons, few peers or earlier Lyres (harmony.md 10.2, zmtp.md 9.1)',
-  async (t) => {
-    t.strictSame(calledIn(new Village(20, ROLLS).until(10_000)), [])
-    for (const village of [new Village(12, ROLLS), new Village(20)]) {
-      village.running.clear()
-      t.strictSame(calledIn(village.until(10_000)), [])
-    }
-  },
-)
+t.test('nobody is called among beacons or few peers (harmony.md 10.2, zmtp.md 9.1)', async (t) => {
+  t.strictSame(calledIn(new Village(20).until(10_000)), [])
+  const few = new Village(12)
+  few.running.clear()
+  t.strictSame(calledIn(few.until(10_000)), [])
+})
 
 t.test('a watcher that does not answer is passed over (harmony.md 10.2)', async (t) => {
   const village = withoutBeacons()
@@ -75,10 +79,10 @@ t.test('a watcher that does not answer is passed over (harmony.md 10.2)', async 
 t.test('listed peers are only pinged in turn, and stay (harmony.md 10.3)', async (t) => {
   const lines = withoutBeacons().until(110_000)
   t.strictSame(
-    lines.filter((line) => !/roll|measure/.test(line)),
+    lines.filter((line) => !/heartbeat-list|zmtp-ping/.test(line)),
     [],
   )
-  t.ok(lines.filter((line) => line.includes('measure')).length <= 200)
+  t.ok(lines.filter((line) => line.includes('zmtp-ping')).length <= 200)
 })
 
 t.test('a roll counts neither unasked nor with a longer time (harmony.md 10.3)', async (t) => {

@@ -136,7 +136,7 @@ t.test('the headers of our HELLO can change at each start (harmony.md 9.1)', asy
   machine.discover(1)
   machine.harmony.handleConnection(
     1,
-    { type: 'up', uuid: uuidOf(1), address: '', answers: true, sequence: undefined },
+    { type: 'up', uuid: uuidOf(1), address: '', answers: true },
     machine.now,
   )
   const told = machine.effects().find((deed) => deed.type === 'send')

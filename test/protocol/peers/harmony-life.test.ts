@@ -85,7 +85,7 @@ t.test('a message sent during enter leaves in the same drain (harmony.md 3.2)', 
     seen.push(effect.type)
     if (seen.at(-1) === 'enter') machine.harmony.whisper(uuidOf(1), content('hi'), machine.now)
   }
-  t.strictSame(seen, ['enter', 'write', 'resume', 'write', 'measure'])
+  t.strictSame(seen, ['enter', 'write', 'resume', 'write', 'zmtp-ping'])
 })
 
 t.test('each group of the HELLO is reported as a join (harmony.md 3.3)', async (t) => {
@@ -349,7 +349,7 @@ t.test('a node that reads a long message sends PINGs meanwhile (harmony.md 4.11)
     machine.now = now
     machine.harmony.handleActivity(-1, now)
     machine.harmony.handleTimeout(now)
-    if (machine.effects().some(({ type }) => type === 'measure')) asked.push(now)
+    if (machine.effects().some(({ type }) => type === 'zmtp-ping')) asked.push(now)
   }
   t.strictSame(asked, [4_000, 7_000, 10_000])
 })
@@ -472,7 +472,7 @@ t.test('our sleep is no part of a round trip (harmony.md 4.7)', async (t) => {
   machine.enterLyre(1)
   machine.at(900)
   machine.now = 100_000
-  machine.link(1, { type: 'measured', roundTripMs: 99_900 })
+  machine.link(1, { type: 'pong', roundTripMs: 99_900 })
   machine.greet(-2, 1)
   t.match(machine.at(102_000).join(), 'exit p1 restart')
 })
@@ -508,7 +508,7 @@ t.test('a written message is followed by a PING within 100 ms (harmony.md 5.8)',
   const machine = new Machine()
   machine.enter(1)
   t.match(machine.diagnostics().peers, wholeList([{ roundTripMs: null, unconfirmed: 0 }]))
-  const asked = () => machine.effects().filter(({ type }) => type === 'measure').length
+  const asked = () => machine.effects().filter(({ type }) => type === 'zmtp-ping').length
   const wait = (ms: number) => {
     machine.now += ms
     machine.harmony.handleTimeout(machine.now)
@@ -520,7 +520,7 @@ t.test('a written message is followed by a PING within 100 ms (harmony.md 5.8)',
   t.equal(machine.whisper(1, 'b'), 1)
   t.equal(asked(), 0)
   t.equal(wait(100), 0, 'one question at a time')
-  machine.link(1, { type: 'measured', roundTripMs: 0.4 })
+  machine.link(1, { type: 'pong', roundTripMs: 0.4 })
   t.match(machine.diagnostics().peers, wholeList([{ roundTripMs: 0.4, unconfirmed: 2 }]))
   t.equal(wait(100), 1, 'the next one is about the rest')
   machine.pong(1)

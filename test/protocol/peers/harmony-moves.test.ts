@@ -170,11 +170,7 @@ t.test('each peer gets our address on its own network (harmony.md 2.11)', async 
     machine.discover(peer, endpoint)
     machine.at(machine.now + 1_000)
     const up = { type: 'up', uuid: undefined, address: '', answers: true } as const
-    machine.harmony.handleConnection(
-      peer,
-      { ...up, sequence: undefined, localAddress },
-      machine.now,
-    )
+    machine.harmony.handleConnection(peer, { ...up, localAddress }, machine.now)
     for (const deed of machine.effects()) {
       if (deed.type === 'send' && deed.command.type === 'hello') return deed.command.endpoint
     }
@@ -252,8 +248,8 @@ for (const isReportedFirst of [true, false]) {
     machine.lost(1)
     machine.at(3_000)
     if (isReportedFirst) report()
-    const contact = { continues: true, told: 1, read: 1 }
-    t.match(machine.up(-2, uuidOf(1), { address: '10.0.9.1', contact }).join(), 'share -2')
+    const session = { continues: true, told: 1, read: 1 }
+    t.match(machine.up(-2, uuidOf(1), { address: '10.0.9.1', session }).join(), 'share -2')
     if (!isReportedFirst) report()
     t.equal(machine.harmony.peer(uuidOf(1))?.endpoint, there)
     machine.discover(1, 'tcp://10.0.8.1:1')
@@ -274,7 +270,7 @@ t.test('a node that slept asks its peers and dials again (harmony.md 4.10)', asy
   machine.lines()
   machine.harmony.handleWake(machine.now)
   const wanted = machine.effects().filter(({ type }) => type !== 'trace')
-  t.match(wanted.map(line), wholeList(['measure 1', 'close 3', 'send 4 ping 2']))
+  t.match(wanted.map(line), wholeList(['zmtp-ping 1', 'close 3', 'send 4 ping 2']))
   t.match(machine.at(100), [`dial 6 ${endpointOf(3)}`])
 })
 

@@ -3,12 +3,17 @@
 
 import t from 'tap'
 import { helloOf, line, Machine, uuidOf } from '../../support/harmony.ts'
-import { NEW, Village } from '../../support/village.ts'
+import { Village } from '../../support/village.ts'
 
 const ALL = Array.from({ length: 40 }, (_, index) => index + 1)
 
 function countOf(lines: readonly string[], deed: string): number {
   return lines.filter((line) => line.split(' ')[1] === deed).length
+}
+
+/** The PINGs to quiet peers. Each call of a watcher has a PING of its own (harmony.md 10.2). */
+function pacedPingsIn(lines: readonly string[]): number {
+  return countOf(lines, 'zmtp-ping') - countOf(lines, 'heartbeat-list')
 }
 
 /** Forty peers, of which these have been cut off at 2 s. */
@@ -24,7 +29,7 @@ function cutOff(peers = ALL): Village {
 
 t.test('a node that hears nobody pings one peer in each step (harmony.md 4.15)', async (t) => {
   const lines = cutOff().until(22_000)
-  t.equal(countOf(lines, 'measure'), 18)
+  t.equal(pacedPingsIn(lines), 18)
   t.equal(countOf(lines, 'evasive'), 40, 'the application is told as ever')
 })
 
@@ -32,7 +37,7 @@ t.test('of many silent peers, only two are dialled (harmony.md 5.17)', async (t)
   const village = cutOff()
   t.equal(countOf(village.until(20_000), 'dial'), 2)
   const { uuid } = village.machine.traces.findLast(({ type }) => type === 'dial')
-  village.machine.continue(42, Number.parseInt(uuid.slice(-4), 16), NEW)
+  village.machine.continue(42, Number.parseInt(uuid.slice(-4), 16))
   t.equal(countOf(village.until(25_000), 'dial'), 1, 'an answer lets the next one go')
 })
 
@@ -110,10 +115,13 @@ t.test(
     const village = cutOff(ALL.slice(2))
     village.running.delete(2)
     village.until(2_500)
-    village.machine.link(1, { type: 'measured', roundTripMs: 1_500 })
-    t.equal(countOf(village.until(6_000), 'measure'), 2)
-    const lines = village.until(12_000)
-    t.equal(countOf(lines, 'evasive'), 6, 'two in each 3 s')
+    village.machine.link(1, { type: 'pong', roundTripMs: 1_500 })
+    const lines = village.until(8_000)
+    t.equal(pacedPingsIn(lines), 4, 'two in each 3 s while answers are slow')
+    t.equal(countOf(lines, 'evasive'), 2)
+
+    lines.push(...village.until(12_000))
+    t.equal(countOf(lines, 'evasive'), 38, 'quick answers of the watchers raise the pace')
     t.notMatch(lines.join(), /evasive p2\b/, 'the one that would answer is among the others')
   },
 )
@@ -130,7 +138,7 @@ t.test(
       const lines: string[] = []
       for (let peer = 1; peer <= 6; peer++) {
         lines.push(...village.until(1_000 * peer + 500))
-        village.machine.link(peer, { type: 'measured', roundTripMs })
+        village.machine.link(peer, { type: 'pong', roundTripMs })
       }
       return countOf(lines, 'dial')
     }
@@ -160,18 +168,18 @@ t.test(
   async (t) => {
     const answerAfter = (dialMs: number) => {
       const machine = new Machine()
-      const contact = { continues: false, told: 0, read: 0, token: 'token', ...NEW }
+      const session = { continues: false, told: 0, read: 0, token: 'token' }
       for (const peer of ALL) machine.discover(peer)
       machine.at(dialMs)
-      machine.up(1, uuidOf(1), { contact })
-      machine.up(-50, uuidOf(50), { address: '10.0.0.50', contact })
+      machine.up(1, uuidOf(1), { session })
+      machine.up(-50, uuidOf(50), { address: '10.0.0.50', session })
       machine.harmony.handleMessage(-50, { ...helloOf(50), sequence: 1 }, machine.now)
       return machine
         .effects()
         .map(line)
-        .filter((line) => /^(send|measure) -50/.test(line))
+        .filter((line) => /^(send|zmtp-ping) -50/.test(line))
     }
-    t.strictSame(answerAfter(120), ['send -50 hello 1', 'measure -50'])
+    t.strictSame(answerAfter(120), ['send -50 hello 1', 'zmtp-ping -50'])
     t.strictSame(answerAfter(20), [])
   },
 )
@@ -183,7 +191,7 @@ t.test('silent peers are dialled as they were asked, the next one at an answer',
   const dialledIn = (lines) => lines.join().match(/(?<=dial \d+ tcp:..10.0.0.)\d+/g)
 
   const lines = village.until(6_100)
-  const asked = lines.join().match(/(?<=measure )\d+/g)
+  const asked = lines.join().match(/(?<=zmtp-ping )\d+/g)
   t.strictSame(dialledIn(lines), asked.slice(0, 2))
-  t.strictSame(dialledIn(village.machine.continue(22, Number(asked[1]), NEW)), [asked[2]])
+  t.strictSame(dialledIn(village.machine.continue(22, Number(asked[1]))), [asked[2]])
 })

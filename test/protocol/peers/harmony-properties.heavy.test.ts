@@ -260,21 +260,21 @@ class Life {
       if (this.witness.connections.has(connection)) this.#end(connection, 'lost')
     }
     this.wait(100)
-    const contact = { continues: true, told: known.received, read: 1 }
-    const again = this.#accept(peer, { contact })
+    const session = { continues: true, told: known.received, read: 1 }
+    const again = this.#accept(peer, { session })
     this.#heard.set(again, met.wantSequence)
     const ours = [...this.witness.connections].find(([, { up }]) => !up)?.[0]
-    if (ours !== undefined) this.#up(ours, { peer, contact })
+    if (ours !== undefined) this.#up(ours, { peer, session })
   }
 
   #measured(connection: ConnectionId): void {
-    this.harmony.handleConnection(connection, { type: 'measured', roundTripMs: 1 }, this.#now)
+    this.harmony.handleConnection(connection, { type: 'pong', roundTripMs: 1 }, this.#now)
     this.wait(0)
   }
 
   #accept(
     peer: number | undefined,
-    from: { readonly contact?: SessionOffer; readonly address?: string } = {},
+    from: { readonly session?: SessionOffer; readonly address?: string } = {},
   ): ConnectionId {
     const connection = -++this.#acceptedCount
     this.#up(connection, { peer, ...from })
@@ -285,19 +285,19 @@ class Life {
     connection: ConnectionId,
     {
       peer,
-      contact = peer === 3 ? undefined : { continues: false, told: 0, read: 0, token: TOKEN },
+      session = peer === 3 ? undefined : { continues: false, told: 0, read: 0, token: TOKEN },
       address = '10.0.0.9',
     }: {
       readonly peer: number | undefined
-      readonly contact?: SessionOffer | undefined
+      readonly session?: SessionOffer | undefined
       readonly address?: string
     },
   ): void {
     const uuid = peer === undefined ? undefined : uuidOf(peer)
     this.witness.up(connection)
     const sequence = undefined
-    const up = { type: 'up', uuid, address, answers: peer !== 3, sequence, contact } as const
-    if (contact !== undefined) this.#tokens.set(connection, TOKEN)
+    const up = { type: 'up', uuid, address, answers: peer !== 3, sequence, session } as const
+    if (session !== undefined) this.#tokens.set(connection, TOKEN)
     this.harmony.handleConnection(connection, up, this.#now)
     this.wait(0)
   }

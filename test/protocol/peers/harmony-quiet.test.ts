@@ -4,36 +4,26 @@
 import t from 'tap'
 import { endpointOf, harmonyOf, helloOf, line, uuidOf } from '../../support/harmony.ts'
 import { wholeList } from '../../support/list-patterns.ts'
-import { NEW, Village } from '../../support/village.ts'
+import { Village } from '../../support/village.ts'
 
 t.test('idle peers are pinged in turn, one in each step (harmony.md 4.13)', async (t) => {
   const turns = Array.from(
     { length: 100 },
-    (_, index) => `${16_000 + 1_000 * index} measure ${(index % 40) + 1}`,
+    (_, index) => `${16_000 + 1_000 * index} zmtp-ping ${(index % 40) + 1}`,
   )
   t.strictSame(new Village(40).until(115_000), turns)
   t.strictSame(new Village(1).until(50_000), [
-    '16000 measure 1',
-    '31000 measure 1',
-    '46000 measure 1',
+    '16000 zmtp-ping 1',
+    '31000 zmtp-ping 1',
+    '46000 zmtp-ping 1',
   ])
 })
-
-t.test(
-  'an earlier Lyre is pinged in a way that tests its connection (harmony.md 4.4)',
-  async (t) => {
-    t.strictSame(new Village(1, { reportsProgress: false }).until(18_000), [
-      '18000 send 1 ping 2',
-      '18000 measure 1',
-    ])
-  },
-)
 
 t.test('peers that speak over our connection share the turns (harmony.md 4.13)', async (t) => {
   const village = new Village(10)
   for (let peer = 11; peer <= 50; peer++) village.enterOverOurs(peer)
   village.until(15_000)
-  const pings = village.until(215_000).map((line) => line.split(' measure '))
+  const pings = village.until(215_000).map((line) => line.split(' zmtp-ping '))
   t.equal(pings.length, 200)
   t.equal(new Set(pings.map(([, peer]) => peer)).size, 50)
 })
@@ -42,23 +32,23 @@ t.test('a peer that can no longer dial us gets more turns (harmony.md 4.13)', as
   const village = new Village(100)
   village.until(120_000)
   village.machine.say(100, { type: 'ping-ok' }, 2)
-  t.equal(village.until(180_000).filter((line) => line.endsWith('measure 100')).length, 4)
+  t.equal(village.until(180_000).filter((line) => line.endsWith('zmtp-ping 100')).length, 4)
 })
 
 t.test('behind a firewall, other machines wait for no turn (harmony.md 4.13)', async (t) => {
   const village = new Village(0)
   const { machine } = village
   const endpoint = 'tcp://10.0.0.0:49153'
-  const contact = { continues: false, told: 0, read: 0, token: 'token', ...NEW }
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
   machine.discover(1, endpoint)
-  machine.up(1, uuidOf(1), { contact })
-  machine.up(-1, uuidOf(1), { address: '10.0.0.0', contact })
+  machine.up(1, uuidOf(1), { session })
+  machine.up(-1, uuidOf(1), { address: '10.0.0.0', session })
   machine.say(-1, helloOf(1, { endpoint }))
   for (const peer of [2, 3, 4]) village.enterOverOurs(peer)
   village.until(1_000)
   t.strictSame(
-    village.until(18_000).filter((line) => !line.endsWith('measure 1')),
-    ['16100 measure 2', '16100 measure 3', '16100 measure 4'],
+    village.until(18_000).filter((line) => !line.endsWith('zmtp-ping 1')),
+    ['16100 zmtp-ping 2', '16100 zmtp-ping 3', '16100 zmtp-ping 4'],
   )
 })
 
@@ -74,7 +64,7 @@ t.test('a machine without power is noticed long before its turn (harmony.md 4.12
 t.test('a peer whose beacons are lost is pinged, and stays (harmony.md 4.12)', async (t) => {
   const village = new Village(1)
   village.running.clear()
-  t.strictSame(village.until(10_000), ['3000 measure 1', '6000 measure 1', '9000 measure 1'])
+  t.strictSame(village.until(10_000), ['3000 zmtp-ping 1', '6000 zmtp-ping 1', '9000 zmtp-ping 1'])
 })
 
 t.test(
@@ -94,11 +84,11 @@ t.test('an occasional message takes its PING along (harmony.md 5.8)', async (t) 
   const { machine } = village
   machine.now = 200
   machine.whisper(1, 'rare')
-  t.strictSame(machine.effects().map(line), ['send 1 whisper 2', 'measure 1'])
+  t.strictSame(machine.effects().map(line), ['send 1 whisper 2', 'zmtp-ping 1'])
   machine.pong(1)
   machine.whisper(1, 'frequent')
   t.strictSame(machine.effects().map(line), ['send 1 whisper 3'])
-  t.strictSame(village.until(2_000), ['300 measure 1'])
+  t.strictSame(village.until(2_000), ['300 zmtp-ping 1'])
 })
 
 t.test('unconfirmed data outranks beacons, with growing patience (harmony.md 5.16)', async (t) => {
@@ -108,8 +98,8 @@ t.test('unconfirmed data outranks beacons, with growing patience (harmony.md 5.1
   village.dead.add(1).add(2)
   machine.whisper(1, 'lost on the way')
   t.match(village.until(5_000).slice(2), wholeList(['5000 close 1', /^5000 dial 2 .* again/]))
-  machine.continue(2, 1, NEW)
-  t.match(village.until(14_000), wholeList(['5100 measure 2', '14000 close 2', /^14000 dial 3/]))
+  machine.continue(2, 1)
+  t.match(village.until(14_000), wholeList(['5100 zmtp-ping 2', '14000 close 2', /^14000 dial 3/]))
 })
 
 t.test('a slow link that makes progress is not renewed (harmony.md 5.16)', async (t) => {
@@ -122,13 +112,6 @@ t.test('a slow link that makes progress is not renewed (harmony.md 5.16)', async
     machine.harmony.handleActivity(1, machine.now)
     t.strictSame(village.until(at), [])
   }
-})
-
-t.test('an earlier Lyre reports no progress, and gets its time (harmony.md 5.16)', async (t) => {
-  const village = new Village(1, { reportsProgress: false })
-  village.dead.add(1)
-  village.machine.whisper(1, 'long')
-  t.notMatch(village.until(17_000).join(), 'close')
 })
 
 t.test('a peer that gives up its connection makes us test ours (harmony.md 5.16)', async (t) => {

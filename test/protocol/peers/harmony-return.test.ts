@@ -2,7 +2,7 @@
 // unconfirmed.
 
 import t from 'tap'
-import type { Hello } from '../../../protocol/index.ts'
+import type { Hello } from '../../../protocol/zre/zre.ts'
 import { endpointOf, Machine, uuidOf } from '../../support/harmony.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 

@@ -43,15 +43,15 @@ t.test('a connection is asked for a confirmation once it is up (harmony.md 5.8)'
 
   machine.now += 100
   machine.harmony.handleTimeout(machine.now)
-  t.strictSame(machine.effects(), [{ type: 'measure', connection: 2 }])
+  t.strictSame(machine.effects(), [{ type: 'zmtp-ping', connection: 2 }])
 })
 
 t.test('dials back off if a greeted peer continues and then closes (harmony.md 2.8)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
   machine.tokens.set(1, 'token')
   machine.discover(1)
-  machine.up(1, uuidOf(1), { contact })
+  machine.up(1, uuidOf(1), { session })
   machine.lost(1)
 
   let connection = 1
@@ -74,7 +74,7 @@ t.test('a peer that continues its contact is alive (harmony.md 4.5)', async (t) 
   t.strictSame(exitsOf(machine.at(10_000)), ['evasive p1'])
 })
 
-t.test("after a peer's connection broke, the contact continues (harmony.md 5.7)", async (t) => {
+t.test("after a peer's connection broke, the session continues (harmony.md 5.7)", async (t) => {
   const machine = met()
   machine.say(-1, WHISPER)
   t.strictSame(machine.lost(-1), [])
@@ -178,7 +178,7 @@ t.test('a peer that cannot be reached expires after its time (harmony.md 4.5)', 
 t.test('a peer that has forgotten the contact is greeted again (harmony.md 5.7)', async (t) => {
   const machine = met()
   machine.lost(1)
-  const forgotten = { contact: { continues: false, told: 0, read: 0 } }
+  const forgotten = { session: { continues: false, told: 0, read: 0 } }
   t.strictSame(machine.up(2, uuidOf(1), forgotten), ['close 2'], 'it may be somebody else')
   t.strictSame(machine.at(1_250), ['dial 3 tcp://10.0.0.1:49152 again'])
   t.strictSame(machine.up(3, uuidOf(1), forgotten), ['close 3', 'exit p1 link', 'close -1'])
@@ -189,7 +189,7 @@ t.test('a peer that has forgotten the contact is greeted again (harmony.md 5.7)'
 t.test('beacons of a peer that moved and forgot us delay no exit (harmony.md 4.4)', async (t) => {
   const eventsWithBeaconsFrom = (endpoint: string) => {
     const machine = met()
-    const forgotten = { contact: { continues: false, told: 0, read: 0 } }
+    const forgotten = { session: { continues: false, told: 0, read: 0 } }
     machine.discover(1, endpointOf(9))
     machine.at(2_500)
     t.strictSame(machine.up(2, uuidOf(1), forgotten), ['close 2'], 'it may be somebody else')
@@ -274,8 +274,8 @@ t.test(
   'we speak over the connection of a peer that we cannot dial (harmony.md 5.11)',
   async (t) => {
     const machine = new Machine()
-    const contact = { continues: false, told: 0, read: 0, token: 'token' }
-    machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+    const session = { continues: false, told: 0, read: 0, token: 'token' }
+    machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
     t.strictSame(machine.say(-1, helloOf(1)), ['hold -1', 'dial 1 tcp://10.0.0.1:49152'])
     t.strictSame(machine.at(1_000), [
       'close 1',
@@ -293,8 +293,8 @@ t.test(
 /** Peer 1 has entered over its connection -1, because our dial had no answer. */
 function metWithoutDial(): Machine {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
   machine.say(-1, helloOf(1))
   machine.at(1_000)
   return machine
@@ -328,8 +328,8 @@ t.test('a false report ends no peer that no dial has reached (harmony.md 5.7)', 
 
 t.test('a firewall that refuses our dials ends no contact (harmony.md 5.12)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
   machine.say(-1, helloOf(1))
   const lines = [...machine.link(1, REFUSED), ...machine.at(900)]
   t.match(lines, wholeList(['dial 2 tcp://10.0.0.1:49152']))
@@ -348,8 +348,8 @@ t.test('a firewall that refuses our dials ends no contact (harmony.md 5.12)', as
 
 t.test('a firewall may refuse dials at one address only (harmony.md 5.12)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
   machine.say(-1, helloOf(1))
   machine.link(1, REFUSED)
   machine.at(100)
@@ -364,8 +364,8 @@ t.test('a firewall may refuse dials at one address only (harmony.md 5.12)', asyn
 
 t.test('a new connection of that peer replaces the shared one (harmony.md 5.11)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
   machine.say(-1, helloOf(1))
   machine.at(1_000)
   t.strictSame(machine.continue(-2, 1), ['close -1', 'hold -2', 'share -2', 'resume -2'])
@@ -384,8 +384,8 @@ t.test('a count of read messages confirms the contents among them', async (t) =>
 
 t.test('the next connection of that peer is used at once (harmony.md 5.11)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
   machine.say(-1, helloOf(1))
   machine.at(1_000)
   t.strictSame(machine.lost(-1), ['dial 2 tcp://10.0.0.1:49152'])
@@ -412,7 +412,7 @@ t.test('a delayed handshake replaces no newer connection (harmony.md 5.7)', asyn
 
 t.test('a peer can connect again while it reads what we send (harmony.md 5.7)', async (t) => {
   const machine = met()
-  Object.assign(machine.harmony.mailbox(1) ?? {}, { kept: { token: 'token', confirmed: 2 } })
+  Object.assign(machine.harmony.mailbox(1) ?? {}, { resendable: { token: 'token', confirmed: 2 } })
   machine.lost(-1)
   t.strictSame(
     machine.continue(-2, 1, { read: 1 }),
@@ -436,17 +436,17 @@ t.test(
 
 t.test('a contact continues after an unconfirmed second HELLO (harmony.md 5.7)', async (t) => {
   const machine = met()
-  const forgotten = { contact: { continues: false, told: 0, read: 0 } }
+  const forgotten = { session: { continues: false, told: 0, read: 0 } }
   machine.lost(-1)
   machine.lost(1)
   machine.up(2, uuidOf(1), forgotten)
   machine.at(1_300)
   t.strictSame(exitsOf(machine.up(3, uuidOf(1), forgotten)), ['exit p1 link'])
   machine.at(2_000)
-  const contact = { continues: false, told: 0, read: 0, token: 'new' }
+  const session = { continues: false, told: 0, read: 0, token: 'new' }
   machine.tokens.set(4, 'new')
-  t.strictSame(machine.up(4, uuidOf(1), { contact }), ['send 4 hello 1'])
-  machine.up(-2, uuidOf(1), { address: '10.0.0.1', contact })
+  t.strictSame(machine.up(4, uuidOf(1), { session }), ['send 4 hello 1'])
+  machine.up(-2, uuidOf(1), { address: '10.0.0.1', session })
   t.match(machine.say(-2, helloOf(1)), wholeList(['enter p1', 'resume -2']))
   machine.at(2_100)
   t.strictSame(machine.lost(4), ['dial 5 tcp://10.0.0.1:49152 again'])
@@ -477,26 +477,26 @@ t.test(
 
 t.test('a peer that may lack our HELLO cannot know the contact (harmony.md 5.7)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
   machine.tokens.set(-1, 'token')
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
   machine.say(-1, helloOf(1))
   t.strictSame(exitsOf(machine.at(1_000)), ['enter p1'])
   t.match(machine.continue(-2, 1, { read: 0 }).join(), 'share -2')
   machine.lost(-2)
   const lines = [2, 3, 4].flatMap((dial) => [
     ...machine.at(500 * dial + 500),
-    ...machine.up(dial, uuidOf(1), { contact }),
+    ...machine.up(dial, uuidOf(1), { session }),
   ])
   t.strictSame(
     lines.filter((line) => /^(close|exit)/.test(line)),
     ['close 2', 'close 3', 'close 4'],
   )
   machine.at(16_000)
-  machine.up(5, uuidOf(1), { contact })
+  machine.up(5, uuidOf(1), { session })
   machine.at(17_000)
   t.strictSame(
-    exitsOf(machine.up(6, uuidOf(1), { contact })),
+    exitsOf(machine.up(6, uuidOf(1), { session })),
     ['exit p1 link'],
     'unless it stays away',
   )
@@ -504,13 +504,13 @@ t.test('a peer that may lack our HELLO cannot know the contact (harmony.md 5.7)'
 
 t.test('a peer that proves our token has our last HELLO (harmony.md 5.11)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0 }
+  const session = { continues: false, told: 0, read: 0 }
   machine.discover(1)
-  machine.up(1, uuidOf(1), { contact })
+  machine.up(1, uuidOf(1), { session })
   machine.lost(1)
   machine.at(200)
   machine.tokens.set(2, 'second')
-  t.strictSame(machine.up(2, uuidOf(1), { contact }), ['send 2 hello 1'])
+  t.strictSame(machine.up(2, uuidOf(1), { session }), ['send 2 hello 1'])
   t.strictSame(machine.say(2, helloOf(1)), ['enter p1'])
   machine.lost(2)
   machine.at(1_300)
@@ -518,17 +518,17 @@ t.test('a peer that proves our token has our last HELLO (harmony.md 5.11)', asyn
 })
 
 t.test('a forgotten peer may count our earlier HELLO (harmony.md 5.19)', async (t) => {
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
   const exitsAfter = (forget: (machine: Machine) => void, greeted = 1) => {
     const machine = new Machine()
     machine.tokens.set(1, 'ours')
     machine.discover(greeted)
-    t.strictSame(machine.up(1, uuidOf(greeted), { contact }), ['send 1 hello 1'])
+    t.strictSame(machine.up(1, uuidOf(greeted), { session }), ['send 1 hello 1'])
 
     forget(machine)
     machine.settle()
     machine.tokens.set(-1, 'token')
-    machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+    machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
     machine.say(-1, helloOf(1))
     t.match(machine.at(machine.now + 2_000).join(), 'send -1 hello 1')
     return exitsOf(machine.continue(-2, 1, { read: 1 }))
@@ -550,11 +550,11 @@ t.test('a forgotten peer may count our earlier HELLO (harmony.md 5.19)', async (
 
 t.test('a HELLO that is repeated over our connection is no restart (harmony.md 5.7)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
   machine.tokens.set(1, 'ours')
   machine.discover(1)
-  machine.up(1, uuidOf(1), { contact })
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  machine.up(1, uuidOf(1), { session })
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
   machine.lost(1)
   machine.at(1_000)
   t.strictSame(exitsOf(machine.continue(2, 1, { told: 0 })), [])
@@ -580,7 +580,7 @@ t.test('a peer ends if another node took its port (harmony.md 5.7)', async (t) =
   machine.lost(1)
   machine.link(2, { type: 'lost', reason: 'reset' })
   t.strictSame(machine.discover(2, endpointOf(1)), [`dial 3 ${endpointOf(1)}`])
-  machine.up(3, uuidOf(2), { contact: { continues: false, told: 0, read: 0, token: 'new' } })
+  machine.up(3, uuidOf(2), { session: { continues: false, told: 0, read: 0, token: 'new' } })
   t.strictSame(exitsOf(machine.at(4_000)), [], 'the two may have swapped addresses')
   t.strictSame(exitsOf(machine.at(4_500)), ['exit p1 link'])
 })
@@ -670,7 +670,7 @@ t.test(
 t.test('a peer that cannot dial us speaks over our connection (harmony.md 5.11)', async (t) => {
   const machine = new Machine()
   machine.discover(1)
-  machine.up(1, uuidOf(1), { contact: { continues: false, told: 0, read: 0 } })
+  machine.up(1, uuidOf(1), { session: { continues: false, told: 0, read: 0 } })
   t.strictSame(machine.say(1, helloOf(1, { groups: ['A'] })), ['enter p1', 'join p1 A'])
   t.strictSame(machine.say(1, WHISPER), ['whisper p1'])
   t.strictSame(machine.say(1, PING_OK), [])
@@ -706,10 +706,10 @@ t.test('the parts of a handshake are no sign of life (harmony.md 4.4)', async (t
 
 t.test('a dead connection that carried only our HELLO is renewed (harmony.md 5.13)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
   machine.tokens.set(1, 'token')
   machine.discover(1)
-  machine.up(1, uuidOf(1), { contact })
+  machine.up(1, uuidOf(1), { session })
   machine.at(1_000)
   machine.pong(1)
   t.strictSame(machine.at(6_900), ['send 1 ping 2'], 'the peer may be slow')
@@ -720,10 +720,10 @@ t.test('a dead connection that carried only our HELLO is renewed (harmony.md 5.1
 
 t.test('our sleep does not make a greeted peer late (harmony.md 4.7)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
   machine.tokens.set(1, 'token')
   machine.discover(1)
-  machine.up(1, uuidOf(1), { contact })
+  machine.up(1, uuidOf(1), { session })
   machine.at(500)
   machine.now = 61_000
   machine.harmony.handleWake(machine.now)
@@ -733,11 +733,11 @@ t.test('our sleep does not make a greeted peer late (harmony.md 4.7)', async (t)
 
 t.test('a peer that lost its first connection can greet again (harmony.md 5.4)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
   machine.say(-1, helloOf(1))
   machine.lost(-1)
-  machine.up(-2, uuidOf(1), { address: '10.0.0.1', contact: { ...contact, token: 'new' } })
+  machine.up(-2, uuidOf(1), { address: '10.0.0.1', session: { ...session, token: 'new' } })
   t.strictSame(machine.say(-2, helloOf(1)), ['hold -2', 'close 1', 'hold -2'])
   t.match(machine.at(2_000).join(), /share -2,send -2 hello 1,enter p1,resume -2/)
 })
@@ -748,7 +748,7 @@ t.test(
     const machine = met()
     machine.continue(-2, 1)
     machine.lost(1)
-    machine.up(-3, uuidOf(1), { contact: { continues: false, told: 0, read: 0, token: 'new' } })
+    machine.up(-3, uuidOf(1), { session: { continues: false, told: 0, read: 0, token: 'new' } })
     machine.say(-3, helloOf(1))
     t.match(machine.at(2_000).join(), 'share -2')
     t.strictSame(
@@ -761,25 +761,25 @@ t.test(
 )
 
 t.test('a connection whose HELLO has not come can be continued (harmony.md 5.14)', async (t) => {
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  const again = { ...contact, continues: true }
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
+  const again = { ...session, continues: true }
   for (const [lateMs, closed] of [
     [100, ['close -1']],
     [20_000, []],
   ] as const) {
     const machine = new Machine()
-    machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+    machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
     machine.at(lateMs)
     t.strictSame(machine.harmony.sessionWith(uuidOf(1)), { token: 'token', received: 0 })
-    t.strictSame(machine.up(-2, uuidOf(1), { address: '10.0.0.1', contact: again }), closed)
+    t.strictSame(machine.up(-2, uuidOf(1), { address: '10.0.0.1', session: again }), closed)
     t.strictSame(machine.say(-2, helloOf(1)), ['hold -2', 'dial 1 tcp://10.0.0.1:49152'])
   }
 })
 
 t.test('a connection without a HELLO is forgotten in the end (harmony.md 7.5)', async (t) => {
   const machine = new Machine()
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', session })
   machine.at(40_000)
   t.equal(machine.harmony.sessionWith(uuidOf(1)), undefined)
   t.equal(machine.harmony.pollTimeout(), Number.POSITIVE_INFINITY)
@@ -793,8 +793,8 @@ t.test('a peer is not forgotten soon after our HELLO (harmony.md 6.3)', async (t
     machine.at(machine.now + 2_000)
   }
   const { outbound } = machine.diagnostics().peers[0]?.connections ?? { outbound: 0 }
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  t.match(machine.up(outbound, uuidOf(1), { contact }), wholeList([/hello/]))
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
+  t.match(machine.up(outbound, uuidOf(1), { session }), wholeList([/hello/]))
   t.notMatch(machine.at(31_000).join(), /close/, 'it may have entered')
 })
 

@@ -18,8 +18,9 @@ function member(peer, standing = 'member', endpoint = endpointOf(peer)) {
 class Node extends Machine {
   sent = []
   contacts = 'answered'
-  /** The peers that give signs of life. */
+  /** The peers that give signs of life, and answer PINGs of ZMTP. */
   alive = new Set()
+  #pinged = new Set()
 
   constructor(count, { ways = [BEACON], hello = {}, hosts = {}, ...options } = {}) {
     super(options)
@@ -28,10 +29,10 @@ class Node extends Machine {
     for (let peer = 1; peer <= count; peer++) {
       const endpoint = peer in hosts ? `tcp://10.0.0.${hosts[peer]}:${peer}` : endpointOf(peer)
       this.discover(peer, endpoint)
-      const contact = { continues: false, told: 0, read: 0, token: `token ${peer}` }
-      this.tokens.set(peer, contact.token)
-      this.up(peer, uuidOf(peer), { contact })
-      this.up(-peer, uuidOf(peer), { address: `10.0.0.${hosts[peer] ?? peer}`, contact })
+      const session = { continues: false, told: 0, read: 0, token: `token ${peer}` }
+      this.tokens.set(peer, session.token)
+      this.up(peer, uuidOf(peer), { session })
+      this.up(-peer, uuidOf(peer), { address: `10.0.0.${hosts[peer] ?? peer}`, session })
       this.say(-peer, helloOf(peer, { endpoint, ...hello[peer] }))
       this.alive.add(peer)
     }
@@ -41,13 +42,17 @@ class Node extends Machine {
   effects() {
     const deeds = super.effects()
     this.sent.push(...deeds)
+    for (const { type, connection } of deeds) if (type === 'zmtp-ping') this.#pinged.add(connection)
     return deeds
   }
 
   /** Lets time pass, and steps the wait meanwhile. */
   pass(ms) {
     for (const end = this.now + ms; this.now < end; ) {
-      for (const peer of this.alive) this.harmony.handleActivity(-peer, this.now)
+      for (const peer of this.alive) {
+        this.harmony.handleActivity(-peer, this.now)
+        if (this.#pinged.delete(peer)) this.pong(peer)
+      }
       this.at(this.now + 100)
       if (this.sync) this.step()
     }
@@ -263,10 +268,10 @@ t.test('two witnesses are on two machines (members.md 3.1)', async (t) => {
 t.test('the network of a seed is named, but not its clients (members.md 3.7)', async (t) => {
   const node = new Node(0, { ways: [] })
   const far = (peer) => `tcp://10.1.0.${peer}:49152`
-  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  const session = { continues: false, told: 0, read: 0, token: 'token' }
   node.seed(far(1))
-  node.up(1, uuidOf(1), { contact })
-  node.up(-1, uuidOf(1), { address: '10.1.0.1', contact })
+  node.up(1, uuidOf(1), { session })
+  node.up(-1, uuidOf(1), { address: '10.1.0.1', session })
   node.say(-1, helloOf(1, { endpoint: far(1) }))
   node.seed(far(2))
   node.begin()
@@ -305,6 +310,7 @@ t.test('a witness misses a machine until it is back, or for a day (members.md 2.
     gone.harmony.handleActivity(-1, gone.now)
     gone.now += 1_000
     gone.harmony.handleTimeout(gone.now)
+    gone.harmony.handleConnection(1, { type: 'pong', roundTripMs: 0 }, gone.now)
   }
   t.ok(gone.ask().isSettled)
 })
@@ -327,15 +333,18 @@ t.test('two witnesses and all barriers end a wait (members.md 3.1, 4.1 and 5.1)'
   node.sync.close()
 })
 
-t.test('earlier versions and newcomers are no witnesses (members.md 3.1 and 5.1)', async (t) => {
-  const node = new Node(9)
-  node.begin()
-  node.list(1, [], { hasSearched: false })
-  for (let round = 0; round < 8; round++) node.answer(...node.take('ping'))
-  t.strictSame(node.take('shout'), [1, 2, 3, 4, 5, 6, 7, 8])
-  t.has(node.pass(1_900), { isComplete: false, isFinal: false })
-  t.strictSame(node.pass(100), DONE)
-})
+t.test(
+  'peers without a list and newcomers are no witnesses (members.md 3.1 and 5.1)',
+  async (t) => {
+    const node = new Node(9)
+    node.begin()
+    node.list(1, [], { hasSearched: false })
+    for (let round = 0; round < 8; round++) node.answer(...node.take('ping'))
+    t.strictSame(node.take('shout'), [1, 2, 3, 4, 5, 6, 7, 8])
+    t.has(node.pass(1_900), { isComplete: false, isFinal: false })
+    t.strictSame(node.pass(100), DONE)
+  },
+)
 
 t.test(
   'a node listens unless the witnesses vouch for each of its ways (members.md 5.1)',
@@ -447,9 +456,9 @@ t.test('a peer that enters again has to pass again (members.md 4.4)', async (t) 
   t.strictSame(node.answer(1), DONE)
   node.say(-1, { type: 'ping' }, 99)
   node.pass(200)
-  const contact = { continues: false, told: 0, read: 0, token: 'again' }
-  node.up(2, uuidOf(1), { contact })
-  node.up(-2, uuidOf(1), { address: '10.0.0.1', contact })
+  const session = { continues: false, told: 0, read: 0, token: 'again' }
+  node.up(2, uuidOf(1), { session })
+  node.up(-2, uuidOf(1), { address: '10.0.0.1', session })
   node.say(-2, {
     type: 'hello',
     endpoint: endpointOf(1),

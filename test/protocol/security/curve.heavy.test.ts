@@ -275,8 +275,8 @@ t.test('a contact continues over an encrypted connection (curve.md 4.6)', async 
   const options = { identity: encodeIdentity(uuid), prove, random }
   const mechanisms = () => {
     const dialling = new DiallingMechanism(options, { token, received: 5 })
-    const contactWith = () => ({ token, received: 2 })
-    const accepting = new AcceptingMechanism({ ...options, contactWith })
+    const sessionWith = () => ({ token, received: 2 })
+    const accepting = new AcceptingMechanism({ ...options, sessionWith })
     return { dialling, accepting }
   }
   const { dialling, accepting } = mechanisms()

@@ -55,7 +55,7 @@ class Pair {
 
   withdraw(subscription: string) {
     this.subscriptions.remove(READER, subscription)
-    this.own.handleWishes(READER) // The deprecated name.
+    this.own.handleSubscriptions(READER)
   }
 
   set(

@@ -8,7 +8,7 @@ import {
   AcceptingMechanism,
   DiallingMechanism,
   type KnownSession,
-  promisesOf,
+  stallReportOf,
   TOKEN_BYTES,
 } from '../../../protocol/zmtp/session-mechanism.ts'
 import { encodeIdentity } from '../../../protocol/zre/zre.ts'
@@ -29,7 +29,7 @@ function options(uuid: string) {
 function accepting(known?: KnownSession): AcceptingMechanism {
   return new AcceptingMechanism({
     ...options(ALICE),
-    contactWith: (uuid) => (uuid === BOB ? known : undefined),
+    sessionWith: (uuid) => (uuid === BOB ? known : undefined),
   })
 }
 
@@ -142,29 +142,27 @@ t.test(
       pass(bob, alice)
       pass(alice, bob)
       const is = bob === lyre
-      const promises = { reportsProgress: is, keepsRoll: is, tellsStatus: is, jam: undefined }
-      t.strictSame([alice.peer, bob.peer].map(promisesOf), [promises, promises])
+      for (const property of ['x-lyre-progress', 'x-lyre-roll', 'x-lyre-status']) {
+        t.strictSame([alice.peer.has(property), bob.peer.has(property)], [is, is], property)
+      }
     }
   },
 )
 
-t.test('each side can say that its messages are jammed (zmtp.md 10.2)', async (t) => {
-  const contact = { token: 't'.repeat(TOKEN_BYTES), received: 1 }
-  const jams = [
+t.test('each side can say that its messages are stalled (zmtp.md 10.2)', async (t) => {
+  const session = { token: 't'.repeat(TOKEN_BYTES), received: 1 }
+  const stalls = [
     { count: 7, cause: 'stalls' },
     { count: 2 ** 40, cause: 'breaks' },
   ] as const
-  const bob = new DiallingMechanism(options(BOB), { ...contact, jam: jams[0] })
-  const alice = accepting({ ...contact, jam: jams[1] })
+  const bob = new DiallingMechanism(options(BOB), { ...session, stall: stalls[0] })
+  const alice = accepting({ ...session, stall: stalls[1] })
   for (const [from, to] of [
     [bob, alice],
     [alice, bob],
     [bob, alice],
   ])
     pass(from, to)
-  t.strictSame(
-    [alice.peer, bob.peer].map((metadata) => promisesOf(metadata).jam),
-    jams,
-  )
-  t.equal(promisesOf(new Map([['x-lyre-status', new Uint8Array(9).fill(2)]])).jam, undefined)
+  t.strictSame([alice.peer, bob.peer].map(stallReportOf), stalls)
+  t.equal(stallReportOf(new Map([['x-lyre-status', new Uint8Array(9).fill(2)]])), undefined)
 })

@@ -189,7 +189,7 @@ t.test('after a pause of ours, a peer gets its full time again (zmtp.md 5.4)', a
   connection.restartDeadline(61_000)
   t.equal(connection.pollTimeout(), Number.POSITIVE_INFINITY, 'it has promised nothing')
   feed(connection, findVector(VECTORS, 'PING ttl 5 (0.5 s) then silence').bytes)
-  connection.excuse(62_000) // The deprecated name.
+  connection.restartDeadline(62_000)
   t.equal(connection.pollTimeout(), 62_500)
   eventsOf(connection)
   connection.handleTimeout(62_500)

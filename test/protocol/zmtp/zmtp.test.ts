@@ -541,10 +541,10 @@ t.test('progress is reported by a PONG without a context (zmtp.md 8.7)', async (
 })
 
 t.test('calls and rolls arrive as they were sent (zmtp.md 9.1)', async (t) => {
-  const call = { type: 'roll-call', digest: 0xfffefdfc } as const
+  const call = { type: 'heartbeat-list-request', digest: 0xfffefdfc } as const
   const rollOf = (length: number) =>
     ({
-      type: 'roll',
+      type: 'heartbeat-list',
       freshMs: 3_000,
       digest: 7,
       ids: Array.from({ length }, (_, id) => id + 1),

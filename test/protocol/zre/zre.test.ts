@@ -7,10 +7,8 @@ import {
   contentOf,
   decodeIdentity,
   decodeMessage,
-  decodeSequence,
   decodeZre,
   encodeIdentity,
-  encodeSequence,
   encodeZre,
   type Frames,
   fits,
@@ -294,15 +292,6 @@ t.test('an identity is byte 1 and the uuid (zre.md 2.1)', async (t) => {
   for (const hex of ['', uuid, `00${uuid}`, `02${uuid}`, `01${uuid}00`, `01${uuid.slice(2)}`]) {
     t.equal(decodeIdentity(fromHex(hex)), undefined, hex)
   }
-})
-
-t.test('a mailbox continues from a sequence of two bytes (zre.md 2.10)', async (t) => {
-  for (const sequence of [0, 1, 65_535]) {
-    t.equal(encodeSequence(sequence).length, 2)
-    t.equal(decodeSequence(encodeSequence(sequence)), sequence)
-  }
-  for (const hex of ['', '01', '000001']) t.equal(decodeSequence(fromHex(hex)), undefined, hex)
-  t.equal(decodeSequence(undefined), undefined)
 })
 
 t.test('fits() counts bytes, not characters', async (t) => {

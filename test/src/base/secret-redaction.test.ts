@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { inspect } from 'node:util'
 import t from 'tap'
-import { encodeZ85 } from '../../../protocol/index.ts'
+import { encodeZ85 } from '../../../protocol/security/certificate.ts'
 import { hideOwnSecrets, hideValues } from '../../../src/base/secret-redaction.ts'
 import { createLyre, hideSecrets, NetworkError, UsageError } from '../../../src/index.ts'
 

@@ -1,8 +1,7 @@
 /** Foreign peers read the last messages of a node before it says goodbye. */
 
 import t from 'tap'
-import { encodeIdentity } from '../../../protocol/index.ts'
-import { decodeZre, encodeZre, type ZreCommand } from '../../../protocol/zre/zre.ts'
+import { decodeZre, encodeIdentity, encodeZre, type ZreCommand } from '../../../protocol/zre/zre.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { Raw } from '../../support/raw.ts'

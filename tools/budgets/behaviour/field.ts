@@ -1,9 +1,7 @@
 // One run of a situation: a simulation of the measured build, with the ways to fill it and to
-// measure it. It uses only what `lyre/sim` has had since 689a6d5, so that situations run on that
-// release too.
+// measure it.
 
 import type { Lyre, LyreOptions } from 'lyre'
-import type * as Protocol from 'lyre/protocol'
 import type { NodePlace, Random, Simulation, SimulationOptions } from 'lyre/sim'
 import type { Figures } from '../sheet.ts'
 
@@ -31,7 +29,6 @@ export class Field {
   readonly simulation: Simulation
   /** Loads an entry of the measured build, such as `lyre/services`. */
   readonly load: <Entry>(name: string) => Entry
-  readonly protocol: typeof Protocol
   readonly random: Random
   /** The TCP connections that nodes of Lyre have tried to open. */
   dials = 0
@@ -42,7 +39,6 @@ export class Field {
   constructor(simulation: Simulation, load: Field['load']) {
     this.simulation = simulation
     this.load = load
-    this.protocol = load('lyre/protocol')
     this.random = simulation.random.fork('situation')
     simulation.observe({
       connection: ({ type, node }) => {

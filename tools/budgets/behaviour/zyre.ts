@@ -2,8 +2,19 @@
 // Lyre's extensions. It needs the fidelity `wire`. It is a model; test/interop/ has the real
 // foreign nodes.
 
-import type { Frames, ZreCommand } from 'lyre/protocol'
 import type { Address, CompleteHost, Stream, StreamHandlers } from 'lyre/sim'
+import { createUuid } from '../../../protocol/base/bytes.ts'
+import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
+import { BEACON_PORT, decodeBeacon, encodeBeacon } from '../../../protocol/discovery/beacon.ts'
+import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../../protocol/zmtp/zmtp.ts'
+import {
+  decodeIdentity,
+  decodeZre,
+  encodeIdentity,
+  encodeZre,
+  type Frames,
+  type ZreCommand,
+} from '../../../protocol/zre/zre.ts'
 import type { Field } from './field.ts'
 
 const BEACON_INTERVAL_MS = 1_000
@@ -17,16 +28,14 @@ export class Zyre {
   /** The uuids of the nodes whose HELLO has arrived. */
   readonly entered = new Set<string>()
   shoutCount = 0
-  readonly #field: Field
   readonly #host: CompleteHost
   readonly #mailboxes = new Map<string, Send>()
   #endpoint = ''
 
   constructor(field: Field) {
-    const { simulation, protocol, random } = field
-    this.uuid = protocol.createUuid(random.bytes(16))
+    const { simulation, random } = field
+    this.uuid = createUuid(random.bytes(16))
     this.machine = `zyre-${this.uuid}`
-    this.#field = field
     this.#host = simulation.createHost({ machine: this.machine })
   }
 
@@ -35,7 +44,6 @@ export class Zyre {
    * @param options `isDialable`: false closes its port.
    */
   async start({ isDialable = true } = {}): Promise<this> {
-    const { BEACON_PORT, encodeBeacon } = this.#field.protocol
     const { streams, datagrams, clock } = this.#host
     const server = await streams.listen({ address: '0.0.0.0', port: 0 }, (stream) =>
       this.#accept(stream),
@@ -57,7 +65,7 @@ export class Zyre {
   }
 
   #handleBeacon(bytes: Uint8Array, address: string): void {
-    const { uuid, port } = this.#field.protocol.decodeBeacon(bytes)
+    const { uuid, port } = decodeBeacon(bytes)
     if (uuid !== this.uuid && port !== 0) this.#requirePeer(uuid, { address, port })
   }
 
@@ -73,7 +81,7 @@ export class Zyre {
     let sequence = 0
     const send: Send = (command) => {
       // The encoder reuses its memory.
-      link.send(this.#field.protocol.encodeZre(command, ++sequence).map((frame) => frame.slice()))
+      link.send(encodeZre(command, ++sequence).map((frame) => frame.slice()))
     }
     this.#mailboxes.set(uuid, send)
     const endpoint = this.#endpoint
@@ -81,7 +89,6 @@ export class Zyre {
   }
 
   #accept(stream: Stream): StreamHandlers {
-    const { decodeIdentity, decodeZre, parseEndpoint } = this.#field.protocol
     const link = this.#createLink('ROUTER', (identity, frames) => {
       const uuid = decodeIdentity(identity)!
       const message = decodeZre(frames)
@@ -99,7 +106,6 @@ export class Zyre {
 
   /** ZMTP on one stream. Messages wait for the end of the handshake. */
   #createLink(socketType: 'DEALER' | 'ROUTER', take: (from: Uint8Array, frames: Frames) => void) {
-    const { encodeIdentity, NullMechanism, ZMTP_LIMITS, ZmtpConnection } = this.#field.protocol
     const now = () => this.#host.clock.now()
     const own = socketType === 'DEALER' ? encodeIdentity(this.uuid) : new Uint8Array(0)
     const mechanism = new NullMechanism({ socketType, identity: own })

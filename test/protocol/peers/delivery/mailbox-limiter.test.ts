@@ -8,7 +8,7 @@ import { peerOf } from '../../../support/peers.ts'
 const LIMITS = { queueBytesMax: 100, queueMessagesMax: 10, queueTotalBytesMax: 150 }
 
 function shout(group: string, bytes: number): QueuedMessage {
-  return { type: 'shout', group, content: [new Uint8Array(bytes)], bytes, holders: 0 }
+  return { type: 'shout', group, content: [new Uint8Array(bytes)], bytes, referenceCount: 0 }
 }
 
 /** Two peers with these numbers of waiting bytes. */
@@ -29,7 +29,7 @@ t.test('the peer with a full queue has to go, else the fullest one', async (t) =
   t.equal(mailboxLimiter.slowest(bob, shout('A', 10), peers), undefined)
   t.equal(mailboxLimiter.slowest(bob, shout('A', 11), peers), ada)
   t.equal(
-    mailboxLimiter.slowest(bob, { ...shout('A', 11), holders: 1 }, peers),
+    mailboxLimiter.slowest(bob, { ...shout('A', 11), referenceCount: 1 }, peers),
     undefined,
     'it waits already',
   )

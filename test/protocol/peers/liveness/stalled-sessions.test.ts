@@ -30,9 +30,9 @@ function renew(machine: Machine, at: number, connection: number) {
   machine.harmony.handleConnection(connection - 1, { type: 'lost', reason: 'reset' }, at)
   machine.harmony.handleTimeout(at)
   const dial = machine.effects().find(({ type }) => type === 'dial')
-  t.strictSame(machine.harmony.sessionWith(uuidOf(1)).jam, dial.continues.jam)
+  t.strictSame(machine.harmony.sessionWith(uuidOf(1)).stall, dial.continues.stall)
   machine.continue(connection, 1)
-  return dial.continues.jam
+  return dial.continues.stall
 }
 
 const jamsOf = ({ harmony }: Machine) =>
@@ -61,8 +61,8 @@ t.test('a slow link is no jam, also after several quick attempts (harmony.md 5.1
 t.test('the receiver believes a jam until a message arrives (harmony.md 5.18)', async (t) => {
   const machine = blocked()
   const claim = (connection: number, count: number) => {
-    const contact = { continues: true, told: 1, read: 1, jam: { count, cause: 'stalls' } }
-    machine.up(connection, uuidOf(1), { address: '10.0.0.1', contact })
+    const session = { continues: true, told: 1, read: 1, stall: { count, cause: 'stalls' } }
+    machine.up(connection, uuidOf(1), { address: '10.0.0.1', session })
     machine.at(machine.now + 4_000)
     return jamsOf(machine)
   }
@@ -78,10 +78,10 @@ t.test('a node knows which peers are settled, and which tell their status', asyn
   machine.enter(1)
   machine.at(2_000)
   machine.discover(2)
-  machine.up(2, uuidOf(2), { contact: { continues: false, told: 0, read: 0, tellsStatus: true } })
+  machine.up(2, uuidOf(2), { session: { continues: false, told: 0, read: 0 } })
   t.strictSame(machine.harmony.settledPeers(2_000, 2_000), [uuidOf(1)])
   t.strictSame(
-    [1, 2, 3].map((peer) => machine.harmony.tellsStatus(uuidOf(peer))),
+    [1, 2, 3].map((peer) => machine.harmony.isLyre(uuidOf(peer))),
     [false, true, false],
   )
 })

@@ -18,7 +18,7 @@ const HELLO = helloOf(1)
 const PING: ZreCommand = { type: 'ping' }
 
 function letter(command: ZreCommand, bytes = 0): QueuedMessage {
-  return { ...command, bytes, holders: 0 }
+  return { ...command, bytes, referenceCount: 0 }
 }
 
 function whisper(text: string, bytes = text.length): QueuedMessage {
@@ -211,7 +211,6 @@ t.test('at most 64 answers to PINGs wait (harmony.md 4.8)', async (t) => {
     mailbox.push(letter({ type: 'ping-ok' }))
   }
   t.ok(mailbox.isAnswerQueueFull)
-  t.ok(mailbox.answered, 'also by its deprecated name')
   mailbox.poll()
   mailbox.poll()
   t.notOk(mailbox.isAnswerQueueFull)
@@ -393,7 +392,7 @@ t.test('a mailbox without an open connection has no wire', async (t) => {
   poll(mailbox)
   mailbox.push(whisper('b'))
   t.strictSame(wire.take(), ['whisper b 3'])
-  t.equal(mailbox.forsake(), 2, 'also by its deprecated name')
+  t.equal(mailbox.endSession(), 2)
   mailbox.open()
   mailbox.push(whisper('c'))
   t.strictSame(wire.take(), [])

@@ -30,11 +30,7 @@ function sent(machine) {
 /** The peer confirms all that was written, and its answer is the only input. */
 function confirm(machine, connection = 1) {
   const mark = machine.harmony.mailbox(connection).mark()
-  machine.harmony.handleConnection(
-    connection,
-    { type: 'measured', roundTripMs: 0, mark },
-    machine.now,
-  )
+  machine.harmony.handleConnection(connection, { type: 'pong', roundTripMs: 0, mark }, machine.now)
 }
 
 /** Two Lyre peers in all groups, whose links are idle. */
@@ -58,7 +54,7 @@ function overload(machine, ms, act = () => whisper(machine, 100_000)) {
     machine.readBytes = (machine.readBytes ?? 0) + 25_000
     while (machine.pings[0]?.mark.bytes <= machine.readBytes) {
       const { at, mark } = machine.pings.shift()
-      machine.link(1, { type: 'measured', roundTripMs: machine.now - at, mark })
+      machine.link(1, { type: 'pong', roundTripMs: machine.now - at, mark })
     }
   }
 }
@@ -201,7 +197,7 @@ t.test(
     const pingsFor = (machine, count) => {
       let pingCount = 0
       const mailbox = machine.harmony.mailbox(1)
-      mailbox.attach({ outputBytes: 0, send() {}, measure: () => mailbox.mark() && pingCount++ })
+      mailbox.attach({ outputBytes: 0, send() {}, ping: () => mailbox.mark() && pingCount++ })
       for (let index = 0; index < count; index++) whisper(machine, 10_000)
       return pingCount
     }
@@ -211,7 +207,7 @@ t.test(
     const busy = withMembers()
     whisper(busy, 200_000)
     busy.at(800)
-    busy.link(1, { type: 'measured', roundTripMs: 800, mark: busy.harmony.mailbox(1).mark() })
+    busy.link(1, { type: 'pong', roundTripMs: 800, mark: busy.harmony.mailbox(1).mark() })
     t.equal(pingsFor(busy, 20), 4)
   },
 )
@@ -250,13 +246,9 @@ t.test('a group gets its turn in a queue that others keep long (links.md 6.1, 6.
   const mark = machine.harmony.mailbox(1).mark()
   whisper(machine, 500_000)
   sent(machine)
-  machine.harmony.handleConnection(
-    1,
-    { type: 'measured', roundTripMs: 0, mark: { messages: 0 } },
-    0,
-  )
+  machine.harmony.handleConnection(1, { type: 'pong', roundTripMs: 0, mark: { messages: 0 } }, 0)
   t.strictSame(sent(machine), [], 'not before its former shout is confirmed')
-  machine.harmony.handleConnection(1, { type: 'measured', roundTripMs: 0, mark }, 0)
+  machine.harmony.handleConnection(1, { type: 'pong', roundTripMs: 0, mark }, 0)
   t.strictSame(sent(machine), ['1:12', '1:1002'])
 })
 
@@ -431,7 +423,7 @@ function withForeignPeer() {
   const marks = Array.from({ length: 8 }, sendOne)
   const confirmAt = (at, mark) => [
     ...machine.at(at),
-    ...machine.link(1, { type: 'measured', roundTripMs: at, mark }),
+    ...machine.link(1, { type: 'pong', roundTripMs: at, mark }),
   ]
   return { machine, marks, sendOne, confirmAt }
 }

@@ -1,7 +1,7 @@
 /** How a node notices that its addresses have changed, or that it has slept. */
 
 import t from 'tap'
-import type { Trace } from '../../../../protocol/index.ts'
+import type { Trace } from '../../../../protocol/peers/effects.ts'
 import { NetworkError } from '../../../../src/errors.ts'
 import type { NetworkInterface } from '../../../../src/host/host.ts'
 import { AddressWatcher } from '../../../../src/node/discovery/address-watcher.ts'

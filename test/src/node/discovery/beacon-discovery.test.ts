@@ -1,5 +1,5 @@
 import t from 'tap'
-import { decodeBeacon, encodeBeacon } from '../../../../protocol/index.ts'
+import { decodeBeacon, encodeBeacon } from '../../../../protocol/discovery/beacon.ts'
 import { NetworkError } from '../../../../src/errors.ts'
 import type { Datagrams, NetworkInterface } from '../../../../src/host/host.ts'
 import { BeaconDiscovery } from '../../../../src/node/discovery/beacon-discovery.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { encodeBeacon } from '../../../../protocol/index.ts'
+import { encodeBeacon } from '../../../../protocol/discovery/beacon.ts'
 import type { Address, DatagramHandlers, Datagrams } from '../../../../src/host/host.ts'
 import { BeaconDiscovery } from '../../../../src/node/discovery/beacon-discovery.ts'
 import { OPEN } from '../../../support/open.ts'

@@ -1,5 +1,6 @@
 import t from 'tap'
-import { encodeGossip, type GossipMessage, type Uuid } from '../../../../protocol/index.ts'
+import type { Uuid } from '../../../../protocol/base/bytes.ts'
+import { encodeGossip, type GossipMessage } from '../../../../protocol/discovery/gossip.ts'
 import { NetworkError } from '../../../../src/errors.ts'
 import type { Host } from '../../../../src/host/host.ts'
 import {

@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { MdnsPacket } from '../../../../protocol/index.ts'
+import type { MdnsPacket } from '../../../../protocol/discovery/mdns.ts'
 import type { MulticastDns } from '../../../../src/host/host.ts'
 import { MdnsDiscovery } from '../../../../src/node/discovery/mdns-discovery.ts'
 import { wholeList } from '../../../support/list-patterns.ts'

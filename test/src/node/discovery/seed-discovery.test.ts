@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { SeedDiagnostics } from '../../../../protocol/index.ts'
+import type { SeedDiagnostics } from '../../../../protocol/discovery/seeds.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
 import { wholeList } from '../../../support/list-patterns.ts'

@@ -1,6 +1,7 @@
 import t from 'tap'
-import type { CollectedEvent, Peer } from '../../../../protocol/index.ts'
 import { nameOfEvent } from '../../../../protocol/log/log.ts'
+import type { CollectedEvent } from '../../../../protocol/log/log-collector.ts'
+import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
 import { type Place, Simulation } from '../../../../sim/index.ts'
 import { UsageError } from '../../../../src/errors.ts'
 import { EventLogger, type EventLoggerOptions } from '../../../../src/node/log/event-logger.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { encodeLog } from '../../../../protocol/index.ts'
+import { encodeLog } from '../../../../protocol/log/log.ts'
 import { NetworkError } from '../../../../src/errors.ts'
 import { LogReceiver } from '../../../../src/node/log/log-receiver.ts'
 import { wholeList } from '../../../support/list-patterns.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { decodeLog, type LogRecord, topicOf } from '../../../../protocol/index.ts'
+import { decodeLog, type LogRecord, topicOf } from '../../../../protocol/log/log.ts'
 import type { PubSocketSender } from '../../../../src/node/log/pub-socket-sender.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { entryOf, NODE } from '../../../support/log.ts'

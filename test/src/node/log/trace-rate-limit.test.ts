@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Trace } from '../../../../protocol/index.ts'
+import type { Trace } from '../../../../protocol/peers/effects.ts'
 import { TraceRateLimit } from '../../../../src/node/log/trace-rate-limit.ts'
 
 t.test('fifty traces of a type pass each second, others are counted', async (t) => {

@@ -5,7 +5,7 @@
 
 import t from 'tap'
 import type { BeaconKind, HeardBeacon } from '../../../../protocol/discovery/beacon-kinds.ts'
-import type { PeerDiagnostics } from '../../../../protocol/index.ts'
+import type { PeerDiagnostics } from '../../../../protocol/peers/peer/peer-record.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import type { NetworkInterface } from '../../../../src/host/host.ts'
 import type { BeaconDiagnostics } from '../../../../src/node/discovery/beacon-diagnostics.ts'

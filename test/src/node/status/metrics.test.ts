@@ -194,7 +194,7 @@ t.test('a status covers the time since the last one, metrics cover all', async (
   t.strictSame(meter.status(none), { peers: 0, evasive: 0, ...nothing })
 
   for (const roundTripMs of [4, 1, 1.00049]) {
-    meter.handleConnection(1, { type: 'measured', roundTripMs }, undefined)
+    meter.handleConnection(1, { type: 'pong', roundTripMs }, undefined)
   }
   for (const ms of [-0.5, 1_500, 3]) meter.handleDelay({ lateMs: ms })
   meter.traffic.sent.whisper.messages = 2
@@ -207,7 +207,7 @@ t.test('a status covers the time since the last one, metrics cover all', async (
     ...{ lagMaxMs: 1_500, sent: 5, received: 7, dropped: 3 },
   })
 
-  meter.handleConnection(1, { type: 'measured', roundTripMs: 2 }, undefined)
+  meter.handleConnection(1, { type: 'pong', roundTripMs: 2 }, undefined)
   meter.traffic.sent.shout.messages = 4
   t.strictSame(meter.status({ ...none, lost: 1, dropped: 2 }), {
     ...{ peers: 0, evasive: 0, ...nothing, roundTrips: 1, sent: 1 },

@@ -2,24 +2,18 @@
 
 import { createHash } from 'node:crypto'
 import t, { type Test } from 'tap'
-import {
-  type ConnectionId,
-  type KeptMessages,
-  type KnownContact,
-  type LinkChange,
-  NullMechanism,
-  type Uuid,
-  ZMTP_LIMITS,
-  ZmtpConnection,
-  type ZreCommand,
-  type ZreMessage,
-} from '../../../../protocol/index.ts'
+import type { Uuid } from '../../../../protocol/base/bytes.ts'
+import type { KnownSession, ResendableMessages } from '../../../../protocol/former-names.ts'
+import type { ConnectionChange } from '../../../../protocol/peers/effects.ts'
+import type { ConnectionId } from '../../../../protocol/peers/peer/connection-states.ts'
 import { Mailbox } from '../../../../protocol/peers/peer/mailbox.ts'
 import {
   createMessageCounts,
   type QueuedMessage,
 } from '../../../../protocol/peers/peer/queued-message.ts'
 import { AHEAD_BYTES_MAX, MemoryBudget } from '../../../../protocol/zmtp/memory-budget.ts'
+import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../../../protocol/zmtp/zmtp.ts'
+import type { ZreCommand, ZreMessage } from '../../../../protocol/zre/zre.ts'
 import type { Host, Stream } from '../../../../src/host/host.ts'
 import type { MeshOptions } from '../../../../src/node/transport/mesh.ts'
 import { Mesh } from '../../../../src/node/transport/mesh.ts'
@@ -50,7 +44,7 @@ class Tested {
   readonly host: Host
   readonly mesh: Mesh
   readonly told: string[] = []
-  readonly changes: LinkChange[] = []
+  readonly changes: ConnectionChange[] = []
   /** Messages that wait to be polled. */
   readonly mailboxes = new Map<ConnectionId, Mailbox>()
   readonly tally = createMessageCounts()
@@ -58,7 +52,7 @@ class Tested {
   writtenCount = 0
   heardCount = 0
   /** What this node knows of the contact with a node that dials it. */
-  contact: KnownContact | undefined
+  session: KnownSession | undefined
   /** Called for each message, as harmony.ts would be. */
   act: (connection: ConnectionId, message: ZreMessage) => void = () => {}
 
@@ -89,7 +83,7 @@ class Tested {
           this.heardCount++
         },
         mailbox: (connection) => this.mailboxes.get(connection),
-        sessionWith: () => this.contact,
+        sessionWith: () => this.session,
         written: () => {
           this.writtenCount++
         },
@@ -109,7 +103,7 @@ class Tested {
   /** The message gets the next sequence. */
   send(connection: ConnectionId, content: readonly Uint8Array[] = []): void {
     const bytes = content.reduce((sum, { length }) => sum + length, 0)
-    const letter: QueuedMessage = { type: 'whisper', content, bytes, holders: 0 }
+    const letter: QueuedMessage = { type: 'whisper', content, bytes, referenceCount: 0 }
     // Calls write() as harmony.ts does: once for all waiting messages, and again for large ones.
     if (this.#mailbox(connection).push(letter)) this.mesh.write(connection)
   }
@@ -126,12 +120,12 @@ class Tested {
   }
 }
 
-function plain(change: LinkChange): string {
+function plain(change: ConnectionChange): string {
   if (change.type === 'up') {
     const { uuid, sequence } = change
     return `up ${uuid?.slice(0, 1)}${sequence === undefined ? '' : ` after ${sequence}`}`
   }
-  if (change.type === 'measured') return `measured ${change.roundTripMs}`
+  if (change.type === 'pong') return `measured ${change.roundTripMs}`
   return `${change.type}: ${change.reason}`
 }
 
@@ -531,16 +525,19 @@ inAllWays(
     t.equal(alice.told.at(-1), '-1 whisper 4')
     t.match(bob.told.at(-1), /^1 lost/)
 
-    const { contact } = alice.changes.find(({ type }) => type === 'up') as LinkChange & {
+    const { session } = alice.changes.find(({ type }) => type === 'up') as ConnectionChange & {
       type: 'up'
     }
-    alice.contact = { token: contact?.token as string, received: 4 }
+    alice.session = { token: session?.token as string, received: 4 }
     const lost = bob.mailboxes.get(1) as Mailbox
     bob.mailboxes.set(2, lost)
-    bob.mesh.dial(2, `tcp://${ADDRESS}:${port}`, { kept: lost.kept as KeptMessages, received: 7 })
+    bob.mesh.dial(2, `tcp://${ADDRESS}:${port}`, {
+      resendable: lost.resendable as ResendableMessages,
+      received: 7,
+    })
     await world.settle()
-    t.match(alice.changes.at(-1), { contact: { continues: true, told: 4, read: 7 } })
-    t.match(bob.changes.at(-1), { contact: { continues: true, told: 7, read: 4 } })
+    t.match(alice.changes.at(-1), { session: { continues: true, told: 4, read: 7 } })
+    t.match(bob.changes.at(-1), { session: { continues: true, told: 7, read: 4 } })
 
     bob.mesh.write(2)
     await world.settle()
@@ -567,19 +564,24 @@ t.test('a HELLO that comes over another connection has its token (zmtp.md 8.5)',
   bob.mesh.share(-1)
   await world.settle()
   t.equal(alice.told.at(-1), '1 hello 1')
-  const up = alice.changes.findLast(({ type }) => type === 'up') as LinkChange & { type: 'up' }
-  t.equal(lost.kept?.token, up.contact?.token)
+  const up = alice.changes.findLast(({ type }) => type === 'up') as ConnectionChange & {
+    type: 'up'
+  }
+  t.equal(lost.resendable?.token, up.session?.token)
 })
 
 t.test('a contact cannot continue without its token (zmtp.md 8.4)', async (t) => {
   const { world, alice, bob, port } = await pair()
   bob.greet(1)
   await world.settle()
-  alice.contact = { token: 'x'.repeat(32), received: 1 }
-  const { kept } = bob.mailboxes.get(1) as Mailbox
-  bob.mesh.dial(2, `tcp://${ADDRESS}:${port}`, { kept: kept as KeptMessages, received: 0 })
+  alice.session = { token: 'x'.repeat(32), received: 1 }
+  const { resendable } = bob.mailboxes.get(1) as Mailbox
+  bob.mesh.dial(2, `tcp://${ADDRESS}:${port}`, {
+    resendable: resendable as ResendableMessages,
+    received: 0,
+  })
   await world.settle()
-  t.match(alice.changes.at(-1), { type: 'up', contact: { continues: false } })
+  t.match(alice.changes.at(-1), { type: 'up', session: { continues: false } })
 })
 
 inAllWays('before HELLO a stranger gets only the memory of a HELLO', async (t, world) => {
@@ -737,7 +739,7 @@ t.test('a PING is answered before the slow messages behind it are handled', asyn
   for (let count = 0; count < 100; count++) bob.send(1)
 
   runTurns(100)
-  const { roundTripMs } = bob.changes.find(({ type }) => type === 'measured')
+  const { roundTripMs } = bob.changes.find(({ type }) => type === 'pong')
   t.ok(roundTripMs >= 200 && roundTripMs <= 280, `${roundTripMs} ms`)
 })
 

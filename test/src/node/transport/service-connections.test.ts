@@ -1,5 +1,5 @@
 import t from 'tap'
-import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../../../protocol/index.ts'
+import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../../../protocol/zmtp/zmtp.ts'
 import { Membership } from '../../../../src/node/security/membership.ts'
 import { drawNetworkKey } from '../../../../src/node/security/network-key.ts'
 import {

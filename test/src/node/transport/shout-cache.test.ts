@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap'
-import { encodeZre, type ZmtpMessage, type ZreCommand } from '../../../../protocol/index.ts'
+import type { ZmtpMessage } from '../../../../protocol/zmtp/zmtp.ts'
+import { encodeZre, type ZreCommand } from '../../../../protocol/zre/zre.ts'
 import { decodeWithGroup, encodeShout } from '../../../../src/node/transport/shout-cache.ts'
 import { pattern } from '../../../support/octets.ts'
 

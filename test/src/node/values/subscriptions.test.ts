@@ -1,7 +1,7 @@
 /** Subscriptions for live values between simulated nodes. */
 
 import t from 'tap'
-import { decodeValues, encodeValue, encodeValues } from '../../../../protocol/index.ts'
+import { decodeValues, encodeValue, encodeValues } from '../../../../protocol/values/values.ts'
 import { Random } from '../../../../sim/world/random.ts'
 import { createLyre } from '../../../../src/index.ts'
 import { startNodes } from '../../../support/simulation.ts'

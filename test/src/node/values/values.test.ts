@@ -1,7 +1,7 @@
 /** Live values between simulated nodes. */
 
 import t from 'tap'
-import { encodeValue, encodeValues } from '../../../../protocol/index.ts'
+import { encodeValue, encodeValues } from '../../../../protocol/values/values.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import type { Lyre, ValueEvent } from '../../../../src/index.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
