@@ -63,7 +63,7 @@ const FIELDS = 'protocol/descriptions/fields.ts'
 
 /** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
 const HELPERS =
-  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/times.ts src/base/version.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
+  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/text-encoding.ts src/base/times.ts src/base/version.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
 
 /** The project file, lines of JSON, formats of downloads and visitors: no part of the API. */
 const SHARED = 'src/project/ src/json-lines/ src/formats/ src/visitors/'
@@ -82,7 +82,7 @@ const IMPORTS_ONLY = {
     'protocol/ src/errors.ts src/base/ src/node/options/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
   // The fleet code may use the inside of updates, so that its needs do not become exports.
   'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${SHARED}`,
-  'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/index.ts ${LIBRARY_ENTRIES}`,
+  'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/base/text-encoding.ts src/index.ts ${LIBRARY_ENTRIES}`,
   'src/log-store/': `src/index.ts src/json-lines/ ${HELPERS}`,
   'src/pipe/': `src/index.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
@@ -117,13 +117,15 @@ const IMPORTED_ONLY_BY = {
  * the reasons.
  */
 const PACKAGES = {
+  'src/base/text-encoding.ts': '@exodus/bytes',
   'src/host/system/': 'node:* multicast-dns @noble/ciphers',
   'src/node/reporting/ src/node/lifecycle/ src/node/channels/ src/node/log/ src/node/status/ src/node/additions/':
     'eventemitter3',
   'src/node/*.ts src/node/siblings/': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
-  [`src/formats/ src/json-lines/ ${ENGINES} ${ZEROMQ}`]: 'node:*',
-  'src/project/': 'node:* dotenv ignore jsonc-parser yaml',
+  [`src/json-lines/ ${ENGINES} ${ZEROMQ}`]: 'node:*',
+  'src/formats/': 'node:* fflate',
+  'src/project/': 'node:* dotenv ignore jsonc-parser semver yaml',
   'sim/world/digest.ts sim/world/event-loop-turn.ts sim/world/standstill.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* acorn esbuild',
   'web/server/': 'node:* mrmime uqr',

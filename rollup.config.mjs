@@ -67,6 +67,9 @@ const INPUT = {
   external: EXTERNAL,
   treeshake: { moduleSideEffects: false },
   onwarn(warning) {
+    // Two CommonJS files of `semver` require each other.
+    const isOfPackage = warning.ids?.every((id) => id.includes('node_modules'))
+    if (warning.code === 'CIRCULAR_DEPENDENCY' && isOfPackage) return
     throw new Error(warning.message)
   },
 }
@@ -158,6 +161,7 @@ const esModules = Object.entries(ADAPTERS).map(([name, source]) => ({
           : null,
     },
     typeScript({ version }),
+    nodeResolve({ exportConditions: ['node'] }),
   ],
   output: { ...OUTPUT, format: 'es', entryFileNames: '[name].mjs' },
 }))

@@ -3,6 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
+import { notUtf8 } from '../../src/base/text-encoding.ts'
 import { listNames, sanitize } from '../../src/base/wording.ts'
 import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
 import { parseData } from '../../src/json-lines/argument-parser.ts'
@@ -10,6 +11,7 @@ import { parseArguments, parseTarget } from '../../src/json-lines/calls.ts'
 import { valueToJson } from '../../src/json-lines/data.ts'
 import type { JsonLine } from '../../src/json-lines/event-lines.ts'
 import { GrowingBytes } from '../../src/json-lines/growing-bytes.ts'
+import { unpackStream } from '../../src/json-lines/gzip-files.ts'
 import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../src/json-lines/json-reader.ts'
 import { encodeJson, piecesOf } from '../../src/json-lines/json-writer.ts'
 import { withoutBom } from '../../src/json-lines/line-reader.ts'
@@ -356,7 +358,7 @@ async function readArguments(
   const json = new GrowingBytes()
   try {
     const stream = addAbortSignal(signal, file === '-' ? input : createReadStream(file))
-    for await (const chunk of decodeStream(stream, 'it')) {
+    for await (const chunk of decodeStream(unpackStream(stream, file, 'it'), 'it')) {
       json.add(chunk)
       if (json.length > bytesMax) throw new UsageError(`it has more than ${bytesMax} bytes`)
     }
@@ -376,7 +378,7 @@ async function readArguments(
  * @throws UsageError if the bytes are not UTF-8.
  */
 function asText(bytes: Uint8Array): Uint8Array {
-  if (!isUtf8(bytes)) throw new UsageError('it is not UTF-8: save it as UTF-8')
+  if (!isUtf8(bytes) || bytes.includes(0)) throw new UsageError(notUtf8('it'))
   return withoutBom(bytes)
 }
 

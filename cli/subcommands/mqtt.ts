@@ -4,6 +4,7 @@
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { Option } from 'commander'
+import { decodeLeniently } from '../../src/base/text-encoding.ts'
 import { pluralize, sanitize } from '../../src/base/wording.ts'
 import { UsageError } from '../../src/index.ts'
 import {
@@ -188,7 +189,7 @@ function readPem(flag: string, path: string | undefined): string | undefined {
   // The path may be a pasted private key, which the system's error message would print.
   if (path.includes('-----')) throw new UsageError(`${flag} has to be a path, not a file's text`)
   try {
-    return readFileSync(path, 'utf8')
+    return decodeLeniently(readFileSync(path))
   } catch (cause) {
     throw new UsageError(`the file of ${flag} cannot be read: ${(cause as Error).message}`)
   }

@@ -138,10 +138,9 @@ function namesIn(data: unknown, fields: readonly string[]): string[] {
 /** JSON data, else text, else bytes (devices.md 1.2, 1.5). */
 function decodeData(payload: Uint8Array): unknown {
   const text = fromUtf8(payload)
-  if (isEqual(utf8(text), payload)) return decodeText(text)
-  // Firmware often has a degree sign in Latin-1.
-  const latin1 = Array.from(payload, (byte) => String.fromCharCode(byte)).join('')
-  return /^\s*\{\s*"/.test(latin1) ? decodeText(latin1) : new Uint8Array(payload)
+  // Firmware often has a degree sign in Latin-1, which must not cost the other fields.
+  const isText = isEqual(utf8(text), payload) || /^\s*\{\s*"/.test(text)
+  return isText ? decodeText(text) : new Uint8Array(payload)
 }
 
 function decodeText(text: string): unknown {

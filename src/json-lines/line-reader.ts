@@ -2,6 +2,7 @@
 // after the lines of the previous chunk are handled.
 
 import { isUtf8 } from 'node:buffer'
+import { notUtf8 } from '../base/text-encoding.ts'
 import { GrowingBytes } from './growing-bytes.ts'
 import { decodeStream } from './text-decoding.ts'
 
@@ -9,6 +10,7 @@ const LINE_FEED = 0x0a
 const CARRIAGE_RETURN = 0x0d
 /** How many bytes of a bad line are kept: at least 256 characters. */
 const BEGINNING_BYTES_MAX = 1_024
+export const LINE_NOT_UTF8 = notUtf8('this line')
 
 /**
  * A line that cannot be read, with the reason and its beginning. Invalid UTF-8 in it is replaced by
@@ -35,8 +37,8 @@ export function isBlank(line: string | BadLine): boolean {
 
 /**
  * Reads the lines of an input as soon as they end: with a line feed, a carriage return or both. The
- * last line needs no end. A line is a bad line if it is longer than `lineBytesMax` bytes or not
- * valid UTF-8.
+ * last line needs no end. A line is a bad line if it is longer than `lineBytesMax` bytes, is not
+ * valid UTF-8, or has a zero byte.
  * @param name the input in error messages.
  * @throws UsageError if the input is not text (decodeStream).
  */
@@ -46,19 +48,20 @@ export async function* readLines(
   name = 'standard input',
 ): AsyncGenerator<(string | BadLine)[], void> {
   for await (const lines of readByteLines(input, lineBytesMax, name)) {
-    yield lines.map((line) =>
-      line instanceof Uint8Array
-        ? decoder.decode(line)
-        : {
-            message: line.message,
-            beginning: decoder.decode(line.bytes.subarray(0, BEGINNING_BYTES_MAX)),
-          },
-    )
+    yield lines.map(textOfLine)
   }
+}
+
+function textOfLine(line: Uint8Array | BadBytes): string | BadLine {
+  if (line instanceof Uint8Array && !line.includes(0)) return decoder.decode(line)
+  const { message, bytes } =
+    line instanceof Uint8Array ? { message: LINE_NOT_UTF8, bytes: line } : line
+  return { message, beginning: decoder.decode(bytes.subarray(0, BEGINNING_BYTES_MAX)) }
 }
 
 /**
  * Like readLines(), but the lines stay UTF-8 bytes, which are stored outside the JavaScript heap.
+ * They may have zero bytes.
  */
 export async function* readByteLines(
   input: AsyncIterable<Uint8Array>,
@@ -81,7 +84,7 @@ export async function* readByteLines(
     bytes = 0
     if (isLong)
       return { message: `this line is too long: the limit is ${lineBytesMax} bytes`, bytes: line }
-    return isUtf8(line) ? line : { message: 'this line is not UTF-8', bytes: line }
+    return isUtf8(line) ? line : { message: LINE_NOT_UTF8, bytes: line }
   }
 
   let isReturned = false

@@ -2,7 +2,9 @@
 // bytes in place of lines. A restarted writer appends its next entry to the damaged line, and that
 // entry is recovered too.
 
-import { type BadLine, isBlank, readLines } from './line-reader.ts'
+import { fromUtf8 } from '../../protocol/base/bytes.ts'
+import { unpackStream } from './gzip-files.ts'
+import { type BadBytes, LINE_NOT_UTF8, readByteLines } from './line-reader.ts'
 import { decodeStream } from './text-decoding.ts'
 
 /** A placeholder line that replaces a run of zero bytes. JSON cannot contain this character. */
@@ -44,16 +46,17 @@ export async function* readEntries<Entry>(
   format: LineFormat<Entry>,
   { file, damaged }: { readonly file: string; readonly damaged: (damage: Damage) => void },
 ): AsyncGenerator<Entry[], void> {
-  const bytes = withHoles(decodeStream(input, file))
+  const bytes = withHoles(decodeStream(unpackStream(input, file), file))
   let number = 0
   let pending: Omit<Damage, 'isLast'> | undefined
 
-  for await (const lines of readLines(bytes, format.lineBytesMax, file)) {
+  for await (const lines of readByteLines(bytes, format.lineBytesMax, file)) {
     const entries: Entry[] = []
-    for (const line of lines) {
+    for (const read of lines) {
+      const line = read instanceof Uint8Array ? fromUtf8(read) : read
       // A hole and the text on both sides of it count as one line of the file.
       const own = line === HOLE ? number-- : ++number
-      if (line !== HOLE && isBlank(line)) continue
+      if (typeof line === 'string' && line.trim() === '') continue
 
       const entry = typeof line === 'string' ? format.parse(line) : undefined
       if (pending !== undefined && (entry !== undefined || pending.number !== own)) {
@@ -83,8 +86,9 @@ export function describeDamage({ file, number, isLast }: Damage, count: number):
   return `${line} is damaged or incomplete, and is skipped${others}`
 }
 
-function reasonOf(line: string | BadLine): string | undefined {
-  return typeof line === 'string' ? undefined : line.message
+function reasonOf(line: string | BadBytes): string | undefined {
+  if (typeof line !== 'string') return line.message
+  return line.includes('\0') ? LINE_NOT_UTF8 : undefined
 }
 
 /**

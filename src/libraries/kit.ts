@@ -46,6 +46,7 @@ export {
   type SchemaResult,
   type StandardSchema,
 } from '../base/standard-schema.ts'
+export { decodeLeniently } from '../base/text-encoding.ts'
 export { parseDate, TimeFormat } from '../base/times.ts'
 export {
   type OptionNames,

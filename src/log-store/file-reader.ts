@@ -16,6 +16,7 @@ import { pipeline, Readable, type Transform } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import zlib from 'node:zlib'
 import { type LogLine, UsageError } from '../index.ts'
+import { isGzipName } from '../json-lines/gzip-files.ts'
 import { type Damage, readEntries } from '../json-lines/ndjson-reader.ts'
 import { parseSavedObject } from '../json-lines/saved-json.ts'
 import { type FilePath, findFile, LINE_BYTES_MAX, numberOf, parseLine } from './archive.ts'
@@ -29,8 +30,6 @@ const REMARKS: readonly unknown[] = ['start', 'stop', 'notice', 'warning', 'erro
 const PACKED = /\.(gz|tgz|zst|br|xz|lzma|lz4|lz|lzo|bz2|Z|zip|7z|tar)\b/
 /** SQLite keeps these files beside a database. */
 const SIDECAR = /-(wal|shm|journal)$/
-const GZIP = '\x1f\x8b'
-const ZSTANDARD = '\x28\xb5\x2f\xfd'
 /** Node.js has Zstandard from 22.15 on. */
 const { createZstdDecompress } = zlib as { readonly createZstdDecompress?: () => Transform }
 
@@ -134,8 +133,6 @@ async function* readFile(
   const file = String(path)
   const found = statSync(path)
   if (found.isDirectory()) throw new UsageError(`${file} is a folder: read it on its own`)
-  // Peek only at regular files, because a pipe can be read only once.
-  const beginning = found.isFile() ? beginningOf(path) : ''
 
   let hasLines = false
   const own: Findings = { unreadable: 0 }
@@ -147,7 +144,7 @@ async function* readFile(
   }
 
   const packed = counted(createReadStream(path, { highWaterMark: 262_144 }), reading)
-  const unpacker = unpackerOf(file, beginning)
+  const unpacker = unpackerOf(file)
   const input = unpacker === undefined ? packed : unpack(packed, unpacker, file)
 
   let overrunCount = 0
@@ -177,11 +174,12 @@ async function* readFile(
   }
 
   const isForeign = own.damage !== undefined && !hasLines
-  const isUnpacked = unpacker !== undefined || beginning.startsWith(GZIP)
+  const isUnpacked = unpacker !== undefined || isGzipName(file)
   if (isForeign && !isUnpacked && PACKED.test(basename(file))) {
     throw new UsageError(`${file} is packed in an unknown format: unpack it first`)
   }
-  if (beginning.startsWith(GZIP)) await checkGzip(path)
+  // A pipe can be read only once.
+  if (found.isFile() && isGzipName(file)) await checkGzip(path)
   if (isForeign && !isLog) reading.skipped.push(`${file} is skipped, because it has no log records`)
 }
 
@@ -193,12 +191,9 @@ function addFindings(all: Findings, { unreadable, reason, damage }: Findings): v
   all.damage.count += damage.count
 }
 
-/**
- * The decompressor for Zstandard or Brotli. readEntries() handles gzip itself, and reports
- * unsupported formats.
- */
-function unpackerOf(file: string, beginning: string): Transform | undefined {
-  if (beginning.startsWith(ZSTANDARD)) return createZstdDecompress?.()
+/** The decompressor for Zstandard or Brotli. readEntries() handles gzip itself. */
+function unpackerOf(file: string): Transform | undefined {
+  if (file.endsWith('.zst')) return createZstdDecompress?.()
   return file.endsWith('.br') ? zlib.createBrotliDecompress() : undefined
 }
 

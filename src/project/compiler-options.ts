@@ -4,7 +4,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { join, posix, relative, sep } from 'node:path'
 import ignore from 'ignore'
 import { parse } from 'jsonc-parser'
-import { encodingOf } from './encoding.ts'
+import { decodeLeniently } from '../base/text-encoding.ts'
 import { findPackage } from './linked-packages.ts'
 import { listFiles } from './own-files.ts'
 import { readPackageJson } from './package-json.ts'
@@ -91,8 +91,7 @@ function readConfig(
   visited: readonly string[] = [],
 ): Partial<CompilerOptions> {
   if (visited.includes(file)) return {}
-  const bytes = readFileSync(join(root, file))
-  const config = Object(parse(new TextDecoder(encodingOf(bytes)).decode(bytes)))
+  const config = Object(parse(decodeLeniently(readFileSync(join(root, file)))))
   const folder = posix.dirname(file)
 
   const inherited = [config.extends ?? []]

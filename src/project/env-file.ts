@@ -3,8 +3,8 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parse } from 'dotenv'
+import { decodeLeniently, decoderFor, isGarbled, notUtf8 } from '../base/text-encoding.ts'
 import type { Environment } from '../node/options/flag-options.ts'
-import { encodingOf } from './encoding.ts'
 import type { Project } from './model.ts'
 import { readNamedPipe } from './named-pipe.ts'
 
@@ -30,7 +30,7 @@ export function readEnvFile({ root }: Project, name: string): Environment {
 /** A pipe is read only once, because its writer may serve only one reader, or ask each time. */
 export function readEnvValues(path: string): Map<string, EnvValue> {
   const bytes = readBytes(path) ?? Buffer.alloc(0)
-  const text = new TextDecoder(encodingOf(bytes)).decode(bytes)
+  const text = decodeLeniently(bytes)
   const lines = text.split(LINE_END)
   const names = lines.map((line) => Object.keys(parse(line))[0])
   const subjectOf = (name: string, index: number): string =>
@@ -44,7 +44,7 @@ export function readEnvValues(path: string): Map<string, EnvValue> {
 
   for (const [index, line] of linesInOtherEncoding(bytes)) {
     for (const [name, value] of Object.entries(parse(line))) {
-      const refusal = `${subjectOf(name, index)} cannot be decoded, because the file mixes encodings or has UTF-32: write that line again, and save the file as UTF-8`
+      const refusal = `${notUtf8(subjectOf(name, index))}, and write that line again`
       values.set(name, { value, refusal })
     }
   }
@@ -77,7 +77,7 @@ function readBytes(path: string): Buffer | undefined {
  * @returns the index of each, and its text as far as that is ASCII.
  */
 function linesInOtherEncoding(bytes: Buffer): [number, string][] {
-  const isWide = encodingOf(bytes) !== 'utf-8'
+  const isWide = decoderFor(bytes).encoding !== 'utf-8'
   // Before its `=`, a line has no zero byte in UTF-8, one in UTF-16, and three in UTF-32.
   const foreign = isWide ? /^[^=]*(?:[\w ]|\0\0)=/ : /^[^=]*\0=/
   const lines = bytes.toString('latin1').split('\n')
@@ -87,8 +87,7 @@ function linesInOtherEncoding(bytes: Buffer): [number, string][] {
 }
 
 function review(value: string, line: string, subject: string): EnvValue {
-  if (value.includes('\uFFFD') || value.includes('\0'))
-    return { value, refusal: `${subject} cannot be decoded: save the file as UTF-8` }
+  if (isGarbled(value)) return { value, refusal: notUtf8(subject) }
   if (line.replace(/^[^=]*=\s*/, '').startsWith(`${value}#`))
     return {
       value,

@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, posix, relative, sep } from 'node:path'
+import { decodeLeniently } from '../base/text-encoding.ts'
 
 /** npm prefers the first. */
 const LOCK_FILES = ['npm-shrinkwrap.json', 'package-lock.json']
@@ -58,7 +59,7 @@ export function resolveInLock(lock: NpmLock, from: string, name: string): string
 
 function readEntries(file: string): Map<string, LockEntry> {
   try {
-    const content = JSON.parse(readFileSync(file, 'utf8').replace(/^\uFEFF/, ''))
+    const content = JSON.parse(decodeLeniently(readFileSync(file)))
     return new Map(content.packages ? Object.entries(content.packages) : flatten(content, ''))
   } catch (cause) {
     throw new Error(`${file} is damaged`, { cause })

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { decodeLeniently } from '../base/text-encoding.ts'
 
 /** The fields of a package.json that the commands use. */
 export interface PackageJson {
@@ -20,8 +21,8 @@ export interface PackageJson {
 /** @returns undefined if the file is absent or damaged. Sending the folder reports damage. */
 export function readPackageJson(folder: string): PackageJson | undefined {
   try {
-    const text = readFileSync(join(folder, 'package.json'), 'utf8')
-    const fields = JSON.parse(text.replace(/^\uFEFF/, ''))
+    const text = decodeLeniently(readFileSync(join(folder, 'package.json')))
+    const fields = JSON.parse(text)
     const { name, main, version, dependencies, devDependencies, scripts } = fields
     return {
       folder,

@@ -11,8 +11,8 @@ import {
   printParseErrorCode,
   visit,
 } from 'jsonc-parser'
+import { decodeText } from '../base/text-encoding.ts'
 import { UsageError } from '../errors.ts'
-import { encodingOf } from './encoding.ts'
 import { Mistake } from './shapes.ts'
 
 const FILE_KIB_MAX = 256
@@ -50,7 +50,6 @@ const SYNTAX_ERRORS: ReadonlyMap<string, string> = new Map([
 const READ_ERRORS: ReadonlyMap<unknown, string> = new Map([
   ['ENOENT', 'does not exist'],
   ['EISDIR', 'is a folder: name the file in it'],
-  ['ERR_ENCODING_INVALID_ENCODED_DATA', 'is not UTF-8 text: save it as UTF-8'],
 ])
 
 /**
@@ -109,9 +108,9 @@ function explain({ error, offset }: ParseError, text: string): string {
 
 function readText(file: string, name: string): string {
   try {
-    const bytes = readBytes(file)
-    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
+    return decodeText(readBytes(file), name)
   } catch (error) {
+    if (error instanceof UsageError) throw error
     const { code, message } = error as NodeJS.ErrnoException
     throw new UsageError(`${name} ${READ_ERRORS.get(code) ?? `cannot be read: ${message}`}`)
   }

@@ -41,6 +41,13 @@ t.test(
   },
 )
 
+t.test('a certificate and its key may be saved as UTF-16', NEEDS_OPENSSL, async (t) => {
+  const files = makeCertificate(t.testdir(), 'a', BOX)
+  const pem = { cert: read(files.cert), key: read(files.certKey) }
+  for (const path of Object.values(files)) writeFileSync(path, `\ufeff${read(path)}`, 'utf16le')
+  t.same((await Certificate.read(files)).pem, pem)
+})
+
 t.test('plain HTTP is led to HTTPS, and can do nothing else', NEEDS_OPENSSL, async (t) => {
   const { server } = await start(t, { ...makeCertificate(t.testdir(), 'a', BOX), token: TOKEN })
   const { headers } = await ask(server, '/?chat', { host: 'box.test:1' })

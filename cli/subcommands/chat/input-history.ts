@@ -4,8 +4,8 @@
 import { isUtf8 } from 'node:buffer'
 import { appendFileSync, chmodSync, readFileSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { decodeText } from '../../../src/base/text-encoding.ts'
 import { savePrivateFile, UsageError } from '../../../src/index.ts'
-import { decodeText } from '../../../src/json-lines/text-decoding.ts'
 import { HISTORY_LINES_MAX } from '../../terminal/line-editor.ts'
 
 /** A larger file is not a history. */
@@ -115,7 +115,7 @@ function parse(bytes: Buffer): { readonly lines: string[]; readonly isCut: boole
   const text = decodeText(whole, 'it')
   const lines: string[] = []
   let isCut = whole.length < bytes.length
-  for (const { 0: line, index } of text.matchAll(/[^\s][^\n]*/g)) {
+  for (const { 0: line, index } of text.matchAll(/[^\s][^\r\n]*/g)) {
     const entry = line.startsWith('"') ? parseLine(line) : undefined
     if (entry === undefined) {
       isCut = line.startsWith('"') && index + line.length === text.length

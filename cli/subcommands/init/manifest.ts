@@ -1,6 +1,7 @@
 // Adds the scripts and packages of a new project to its package.json.
 
 import { existsSync, readFileSync } from 'node:fs'
+import { decodeText } from '../../../src/base/text-encoding.ts'
 import { UsageError } from '../../../src/index.ts'
 
 export const SCENARIO = 'test/heating.scenario.ts'
@@ -44,7 +45,7 @@ const TOOLS: Entries = {
 export function readManifest(file: string): Manifest | undefined {
   if (!existsSync(file)) return undefined
 
-  const text = readFileSync(file, 'utf8').replace(/^\uFEFF/, '')
+  const text = decodeText(readFileSync(file), file)
   try {
     const manifest = JSON.parse(text)
     if (manifest?.constructor !== Object) throw new Error('it is not an object')

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { listNames, pluralize, sanitize } from '../../../src/base/wording.ts'
 import { withinKeyLimit } from '../../../src/formats/map-backup-limit.ts'
 import { UsageError } from '../../../src/index.ts'
+import { unpackStream } from '../../../src/json-lines/gzip-files.ts'
 import { parseJson } from '../../../src/json-lines/json-reader.ts'
 import { decodeStream } from '../../../src/json-lines/text-decoding.ts'
 import { parseText } from '../../shared/flags.ts'
@@ -103,7 +104,8 @@ async function readBackup(
   const source = file === '-' ? input : createReadStream(file)
   let line: unknown
   try {
-    const counted = Readable.from(withinKeyLimit(decodeStream(source, name), name))
+    const decoded = decodeStream(unpackStream(source, file), name)
+    const counted = Readable.from(withinKeyLimit(decoded, name))
     const text = await readText(counted, { name, lengthMax: BACKUP_LENGTH_MAX, signal })
     line = parseJson(Buffer.from(text), BACKUP_LENGTH_MAX)
   } catch (error) {

@@ -18,10 +18,11 @@ import { commandLine } from '../../../sim/sweeps/scenario-report.ts'
 import type { ScenarioSettings } from '../../../sim/sweeps/thread-messages.ts'
 import type { Seeds } from '../../../sim/sweeps/totals.ts'
 import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-flag.ts'
+import { decodeText } from '../../../src/base/text-encoding.ts'
 import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
+import { unpackWhole } from '../../../src/json-lines/gzip-files.ts'
 import { parseForeignJson } from '../../../src/json-lines/saved-json.ts'
-import { decodeText } from '../../../src/json-lines/text-decoding.ts'
 import { integer, parseDuration, parseHttpAddress, withJson } from '../../shared/flags.ts'
 import type { HttpAddress } from '../../shared/metrics-server.ts'
 import type { ProjectSettings } from '../../shared/project.ts'
@@ -282,9 +283,10 @@ export function runOfSeed(settings: SimSettings, seed: number): PlannedRun {
  * @throws UsageError if it has none.
  */
 export function readReproFile(file: string): unknown {
-  return readingRepro(file, () =>
-    parseForeignJson(decodeText(bytesOf(file), 'it'), REPRO_BYTES_MAX),
-  )
+  return readingRepro(file, () => {
+    const bytes = unpackWhole(bytesOf(file), file, REPRO_BYTES_MAX)
+    return parseForeignJson(decodeText(bytes, 'it'), REPRO_BYTES_MAX)
+  })
 }
 
 /**

@@ -1,6 +1,7 @@
 // Synchronous file helpers, used by storage, folder locks and file replacement.
 
 import { codeOf, isMissing } from '../../base/disk-helpers.ts'
+import { decodeLeniently } from '../../base/text-encoding.ts'
 import type { DiskStats } from '../host.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 
@@ -47,7 +48,7 @@ export function readText(fs: FileSystem, path: string): string | undefined {
   return unlessMissing(() =>
     withFile(fs, fs.call('open', path, { flags: 'r' }), (file) => {
       const bytes = readUpTo(fs, file, FILE_BYTES_MAX + 1)
-      return bytes.length > FILE_BYTES_MAX ? '' : textOf(bytes)
+      return bytes.length > FILE_BYTES_MAX ? '' : decodeLeniently(bytes)
     }),
   )
 }

@@ -95,15 +95,14 @@ function withoutLeaks(connect: MqttConnect): MqttConnect {
  */
 export function createClient(broker: Broker, clientId: string, will?: string): Client {
   const { url, username, password, ca, cert, key, serverName: servername } = broker
-  const pem = (given?: string | Uint8Array) => (typeof given === 'object' ? asBuffer(given) : given)
   const options = {
     clientId,
     // MQTT 5 allows a password without a user, but mqtt.js does not.
     username: username ?? (password === undefined ? undefined : ''),
     password,
-    ca: pem(ca),
-    cert: pem(cert),
-    key: pem(key),
+    ca,
+    cert,
+    key,
     ...(servername !== undefined && { servername, wsOptions: { servername } }),
     protocolVersion: 5,
     clean: true,

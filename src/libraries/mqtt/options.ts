@@ -8,6 +8,7 @@ import {
   checkInteger,
   checkSignal,
   checkType,
+  decodeLeniently,
   type Lyre,
   type OptionNames,
   UsageError,
@@ -53,6 +54,9 @@ export const BRIDGE_OPTIONS: OptionNames<MqttBridgeOptions> = {
 
 /** The checked options that say how to reach a broker. */
 export interface Broker extends Omit<MqttBrokerOptions, 'signal'> {
+  readonly ca: string | undefined
+  readonly cert: string | undefined
+  readonly key: string | undefined
   /** Without user and password. */
   readonly url: string
   readonly host: string
@@ -77,7 +81,7 @@ export interface BridgeSettings {
 
 /** @throws UsageError if an option is wrong. */
 export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'> {
-  const { site, ca, cert, key, serverName, connect, signal } = options ?? {}
+  const { site, serverName, connect, signal } = options ?? {}
   const url = parseUrl(options?.url)
   const isTls = url.protocol === 'mqtts:' || url.protocol === 'wss:'
   checkSite('site', site)
@@ -89,12 +93,14 @@ export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'>
     }
   }
 
+  const [ca, cert, key] = [options.ca, options.cert, options.key].map((pem) =>
+    ArrayBuffer.isView(pem) ? decodeLeniently(pem) : pem,
+  )
   for (const [name, pem] of Object.entries({ ca, cert, key })) {
     if (pem === undefined) continue
-    const text = ArrayBuffer.isView(pem) ? new TextDecoder().decode(pem) : String(pem)
-    if (!text.includes('-----BEGIN ')) {
+    if (!String(pem).includes('-----BEGIN ')) {
       throw new UsageError(
-        `${name} has to be the content of a PEM file, which has a line -----BEGIN`,
+        `${name} has to be the content of a PEM file, which has a line -----BEGIN in UTF-8`,
       )
     }
     if (!isTls) throw new UsageError(`${name} needs TLS: begin the url with mqtts://`)

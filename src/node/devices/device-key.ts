@@ -87,13 +87,10 @@ export function signaturesOf({ publicKeyOf, sign, verify }: Ciphers): Signatures
   throw new UsageError('a device key needs a host whose ciphers have publicKeyOf, sign and verify')
 }
 
-/**
- * Parses a JSON object; empty if the text is not JSON. Tolerates the byte order mark of editors and
- * the UTF-16 of PowerShell.
- */
+/** Parses a JSON object; empty if the text is not JSON. */
 export function fieldsOfJson(text: string): Record<string, unknown> {
   try {
-    return Object(JSON.parse(text.replace(/^[\ufeff\ufffd]+|\0/g, '')))
+    return Object(JSON.parse(text))
   } catch {
     return {}
   }

@@ -1,11 +1,12 @@
 // Reads the text of a key file in the forms in which people store it. Variables, dashboards and
-// editors change its line feeds, quotes and encoding. The keys themselves survive that, because Z85
+// editors change its line feeds and quotes. The keys themselves survive that, because Z85
 // has no spaces, quotes or backslashes.
 
 import { textFromPastedBase64 } from '../../../protocol/base/base64.ts'
 import { decodeCertificate, decodeZ85 } from '../../../protocol/security/certificate.ts'
 import { KEY_BYTES } from '../../../protocol/security/curve.ts'
 import { isRandom } from '../../base/secret-redaction.ts'
+import { decodeLeniently } from '../../base/text-encoding.ts'
 import { UsageError } from '../../errors.ts'
 
 /** Matches a field of a key file, and the section name before it, if any. */
@@ -65,14 +66,11 @@ export function refuseKey(what: string, path: string): void {
   if (looksLikeKey(path)) throw new UsageError(`${what} has to be a path, but looks like a key`)
 }
 
-/** Undoes base64, wide encodings and escapes. */
+/** Undoes base64 and escapes. */
 function plainOf(given: string): string {
-  // Keys are ASCII, so UTF-16 or UTF-32 that was read as UTF-8 only needs its zeros and byte order
-  // mark removed.
-  const narrow = (text: string): string =>
-    text.replace(/[\0\ufeff\ufffd\xfe\xff]|\xef\xbb\xbf/g, '')
-  const text = unescaped(narrow(given))
-  const decoded = unescaped(narrow(textFromPastedBase64(text)))
+  const text = unescaped(given)
+  const bytes = Uint8Array.from(textFromPastedBase64(text), (character) => character.charCodeAt(0))
+  const decoded = unescaped(decodeLeniently(bytes))
   return KEY_FIELD.test(decoded) ? decoded : text
 }
 

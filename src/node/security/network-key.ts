@@ -11,6 +11,7 @@ import {
 } from '../../../protocol/security/certificate.ts'
 import type { Ciphers, KeyPair } from '../../../protocol/security/ciphers.ts'
 import { KEY_BYTES } from '../../../protocol/security/curve.ts'
+import { decodeLeniently, isGarbled, notUtf8 } from '../../base/text-encoding.ts'
 import { UsageError } from '../../errors.ts'
 import { DEVICE_FIELD, fieldsOf, ID_FIELD, isBareKey } from './key-text.ts'
 
@@ -70,11 +71,12 @@ export class NetworkKey {
 
   /**
    * Reads the content of a key file, as `lyre secure` and the `zcert` of CZMQ write it. It may have
-   * lost its line feeds and quotes, have escapes such as `\n`, or be in UTF-16 or base64.
+   * lost its line feeds and quotes, have escapes such as `\n`, or be in base64. Bytes may be
+   * UTF-16 with a byte order mark.
    * @throws UsageError if it has no valid key pair. The message never contains the key.
    */
   static parse(content: string | Uint8Array): NetworkKey {
-    const text = content instanceof Uint8Array ? new TextDecoder().decode(content) : content
+    const text = content instanceof Uint8Array ? decodeLeniently(content) : content
     if (typeof text !== 'string') {
       throw new UsageError(`a network key has to be the text of a key file, not ${typeof text}`)
     }
@@ -200,6 +202,7 @@ function explainMissing(text: string, fields: ReadonlyMap<string, string>): stri
   // Refuse a bare key: it could be the public half, which looks the same, and anybody could join a
   // network sealed with that.
   if (isBareKey(text)) return 'this is only half of a key: give the whole text of the key file'
+  if (isGarbled(text)) return notUtf8('this key')
   return 'this is no network key: a key file has the lines public-key and secret-key'
 }
 

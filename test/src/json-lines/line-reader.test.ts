@@ -43,6 +43,13 @@ t.test('a line is returned as soon as it ends', async (t) => {
   t.same((await lines.next()).value, ['two'])
 })
 
+t.test('a line with zero bytes, as in UTF-16 without a mark, is refused singly', async (t) => {
+  t.same(await linesOf([Buffer.from('a\0\nb')]), [
+    '! this line is not UTF-8: save it as UTF-8: a\0',
+    'b',
+  ])
+})
+
 t.test('a byte order mark in the middle of joined files is ignored', async (t) => {
   t.same(await linesOf([Buffer.from('\ufeffone\n\ufefftwo')]), ['one', 'two'])
 })
@@ -59,7 +66,7 @@ t.test('a bad line is reported with its beginning, and the next is read', async 
   t.same(await linesOf([long]), expected)
   t.same(await linesOf([...long].map((octet) => Buffer.of(octet))), expected)
   t.same(await linesOf([Buffer.of(0x61, 0xc3, 0x0d, 0x0a, 0x61)]), [
-    '! this line is not UTF-8: a\ufffd',
+    '! this line is not UTF-8: save it as UTF-8: a\ufffd',
     'a',
   ])
 })

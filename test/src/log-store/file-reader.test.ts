@@ -28,7 +28,7 @@ t.test('renamed and compressed files are read, and files of other kinds are name
     [`${NAME}.ndjson.zst`]: zlib.zstdCompressSync?.(lineOf(5)) ?? lineOf(5),
     monday: lineOf(6),
     'tuesday.gz': zlib.gzipSync(lineOf(7)),
-    wednesday: zlib.gzipSync(lineOf(8)),
+    'wednesday.GZ': zlib.gzipSync(lineOf(8)),
     'thursday.txt': `\ufeff${lineOf(10)}`,
     'friday.txt': Buffer.from(`\ufeff${lineOf(11)}`, 'utf16le'),
     'logs.db': 'SQLite format 3\0',
@@ -44,11 +44,10 @@ t.test('what cannot be read is named, the rest is shown, and the exit code is 1'
   const xz = Buffer.from('\xfd7zXZ\0\0\0', 'latin1')
   const zstd = zlib.zstdCompressSync?.(lineOf(1)) ?? Buffer.from('28b52ffd0000000000', 'hex')
   for (const [name, content, message] of [
-    [`${NAME}.ndjson.xz`, xz, /\.xz is compressed by xz: unpack it first/],
-    ['old.xz', xz, /old\.xz is compressed by xz/],
-    ['old', xz, /old is compressed by xz/],
+    [`${NAME}.ndjson.xz`, xz, /\.xz is packed in an unknown format: unpack it first/],
+    ['old.xz', xz, /old\.xz is packed/],
     ['monday', `${'\0'.repeat(4_096)}${lineOf(1)}`, /line 1 of .*monday is damaged/],
-    [`${NAME}.ndjson.bz2`, 'BZh91AY&SY', /\.bz2 is compressed by bzip2/],
+    [`${NAME}.ndjson.bz2`, 'BZh91AY&SY', /\.bz2 is packed/],
     [`${NAME}.ndjson.lz4`, '\x04"M\x18', /\.lz4 is packed in an unknown format/],
     [`${NAME}.ndjson.gz`, zlib.gzipSync(lineOf(1)).subarray(0, -8), /the end of .*\.gz is missing/],
     [`${NAME}.ndjson.zst`, zstd.subarray(0, -4), /\.zst/],
@@ -92,7 +91,7 @@ t.test('files whose names are not UTF-8 are read', NEEDS_ANY_NAME, async (t) => 
   const pathOf = (name: string) =>
     Buffer.concat([Buffer.from(`${folder}/`), Buffer.from(name, 'latin1')])
   writeFileSync(pathOf('caf\xe9'), lineOf(1))
-  writeFileSync(pathOf('caf\xe8'), zlib.gzipSync(lineOf(2)))
+  writeFileSync(pathOf('caf\xe8.gz'), zlib.gzipSync(lineOf(2)))
   writeFileSync(pathOf('caf\xe9.db'), 'SQLite format 3\0')
   const { code, errors, text } = await lyre(['log', 'stats', folder, '--json'])
   t.same([code, JSON.parse(text).nodes[0].records], [0, 3])

@@ -178,7 +178,10 @@ t.test('a line in another encoding is reported', async (t) => {
   const { signal } = new AbortController()
   const printError = (why: string) => complaints.push(why)
   for await (const _ of readHistory(file, { signal, bar, printError }));
-  t.match(complaints, wholeList([/not log records: 2, the first because this line is not UTF-8$/]))
+  t.match(
+    complaints,
+    wholeList([/not log records: 2, the first because this line is not UTF-8: save it as UTF-8$/]),
+  )
 })
 
 t.test('a file without a record causes an error with the reason', async (t) => {

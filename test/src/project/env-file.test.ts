@@ -22,7 +22,7 @@ t.test('UTF-8 and both orders of UTF-16 give the same value', async (t) => {
 t.test('only a value that cannot be decoded is refused, with its line', async (t) => {
   const { A, B } = read(t, Buffer.from('A=1 # grün\nB=grün\n', 'latin1'))
   t.same(A, { value: '1' })
-  t.match(B.refusal, /\.env:2: the value of B cannot be decoded/)
+  t.match(B.refusal, /\.env:2: the value of B is not UTF-8/)
 })
 
 t.test('a value that is cut at # or keeps a backslash gets a warning', async (t) => {
@@ -40,11 +40,11 @@ t.test('a line in another encoding than its file is refused, not skipped', async
   ]) {
     const { A, B } = read(t, Buffer.concat(parts))
     t.same(A, { value: '1' })
-    t.match(B.refusal, /\.env:3: the value of B cannot be decoded/)
+    t.match(B.refusal, /\.env:3: the value of B is not UTF-8/)
   }
 })
 
 t.test('a value in UTF-32 is refused', async (t) => {
   const bytes = Buffer.from(Uint32Array.from('\ufeffA=1\n', (one) => one.charCodeAt(0)).buffer)
-  t.match(read(t, bytes).A.refusal, /UTF-32/)
+  t.match(read(t, bytes).A.refusal, /A is not UTF-8/)
 })

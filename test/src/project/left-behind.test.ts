@@ -50,5 +50,5 @@ t.test('what tsc leaves behind is refused, and what it does not copy is named', 
 t.test('a secret that cannot be decoded is named, even if no machine needs a value', async (t) => {
   const programs = { sensor: { run: 'a.js', secrets: ['TOKEN'] } }
   const { project } = createProject(t, { programs }, { '.env': Buffer.from('TOKEN=ü', 'latin1') })
-  t.match(leftBehindWarnings(project), wholeList([/the value of TOKEN cannot be decoded/]))
+  t.match(leftBehindWarnings(project), wholeList([/the value of TOKEN is not UTF-8/]))
 })

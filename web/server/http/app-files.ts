@@ -5,10 +5,10 @@ import { type FileHandle, open, realpath, stat } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname, join, resolve, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { decodeLeniently } from '../../../src/base/text-encoding.ts'
 import { UsageError } from '../../../src/index.ts'
 import { HttpError } from '../http-error.ts'
 import { writeRangeHead } from '../range-requests.ts'
-import { toUtf8 } from './charsets.ts'
 import { headersOf, htmlAnswer, isHtml, isSource } from './page-files-and-headers.ts'
 import { rebase } from './rebase.ts'
 
@@ -120,6 +120,11 @@ async function fileOf(given: string, name: string): Promise<string> {
   const file = await realpath(join(app, name.replace(/(^|\/)$/, '$1index.html')))
   if (file.startsWith(app + sep) && !file.includes(`${sep}.`, app.length)) return file
   throw new Error('the file is hidden, or outside the folder')
+}
+
+/** Browsers take modules and JSON only as UTF-8. */
+function toUtf8(bytes: Buffer): Buffer {
+  return Buffer.from(decodeLeniently(bytes))
 }
 
 /** Sends a file with an ETag. Browsers may cache it, but must revalidate it on each use. */

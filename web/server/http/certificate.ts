@@ -5,6 +5,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { createSecureContext } from 'node:tls'
+import { decodeLeniently } from '../../../src/base/text-encoding.ts'
 import { UsageError } from '../../../src/errors.ts'
 
 const CERT = 'cert (--cert)'
@@ -110,7 +111,7 @@ async function readText(option: string, path: string): Promise<string> {
   if (path.includes(PEM_BEGIN) || path.includes('\n'))
     throw new UsageError(`${option} has to be the path of a file, not its text`)
   try {
-    return await readFile(path, 'utf8')
+    return decodeLeniently(await readFile(path))
   } catch (error) {
     // Omit the path from the message, because the user may have passed an encoded private key
     // instead of a path.
@@ -129,7 +130,7 @@ function checkPem({ cert, certKey }: CertificateFiles, pem: Pem): X509Certificat
   if (leaf === undefined) {
     throw new UsageError(
       parseLeaf(pem.key) === undefined
-        ? `${cert} has no certificate as PEM: give ${CERT} a file with BEGIN CERTIFICATE`
+        ? `${cert} has no certificate as PEM: give ${CERT} a file with BEGIN CERTIFICATE, saved as UTF-8`
         : `the files of ${CERT} and ${CERT_KEY} are swapped: exchange them`,
     )
   }
@@ -171,7 +172,7 @@ function parseKey(path: string, text: string): KeyObject {
     return createPrivateKey(text)
   } catch {
     throw new UsageError(
-      `${path} has no private key as PEM: give ${CERT_KEY} a file with BEGIN PRIVATE KEY`,
+      `${path} has no private key as PEM: give ${CERT_KEY} a file with BEGIN PRIVATE KEY, saved as UTF-8`,
     )
   }
 }

@@ -2,7 +2,7 @@
 // them.
 
 import type { FileStore } from '../../files/file-store.ts'
-import { isMissing, UsageError } from '../../kit.ts'
+import { decodeLeniently, isMissing, UsageError } from '../../kit.ts'
 
 /** Valid npm package names. Any other name could lead out of `node_modules`. */
 const PACKAGE_NAME = /^(?:@[^/\\]+\/)?[^/\\.][^/\\]*$/
@@ -124,8 +124,8 @@ async function resolvePackage(
 async function readPackage(store: FileStore, folder: string): Promise<Package | undefined> {
   const path = store.join(folder, 'package.json')
   try {
-    const text = await store.disk.readFile(path, 'utf8')
-    const fields = Object(JSON.parse(text.replace(/^\uFEFF/, '')))
+    const text = decodeLeniently(await store.disk.readFile(path))
+    const fields = Object(JSON.parse(text))
     return { folder: await store.resolve(folder), fields, dependencies: new Map() }
   } catch (error) {
     if (isMissing(error)) return undefined

@@ -1,7 +1,6 @@
 /** The file with the history of typed lines. */
 
 import { readFileSync, writeFileSync } from 'node:fs'
-import { gzipSync } from 'node:zlib'
 import t from 'tap'
 import { InputHistory } from '../../../../cli/subcommands/chat/input-history.ts'
 import { HISTORY_LINES_MAX } from '../../../../cli/terminal/line-editor.ts'
@@ -66,7 +65,7 @@ t.test('a history that an editor saved is read and continued', async (t) => {
     Buffer.from('\ufeff"one"\r\n"zwölf"\r\n\r\n\r\n', 'utf16le'),
     Buffer.from('\ufeff"one"\r"zwölf"\r'),
     Buffer.from('"one"\n"zwölf"'),
-    gzipSync('"one"\n\n"zwölf"\n'),
+    Buffer.from('"one"\n\n"zwölf"\n'),
   ]) {
     writeFileSync(path, saved)
     const history = new InputHistory(path, never)
@@ -80,7 +79,7 @@ t.test('a history that an editor saved is read and continued', async (t) => {
 t.test('a file that is no history is refused and not changed', async (t) => {
   const path = `${t.testdir({})}/history`
   for (const [text, message] of [
-    ['PK\x03\x04', /cannot be used: it is a ZIP archive/],
+    ['PK\x03\x04\0', /cannot be used: it is not UTF-8/],
     ['"one"\nls -l\n', /its line 2 was not written by lyre chat/],
     ['[1]', /its line 1 was not written by lyre chat/],
   ] as const) {

@@ -40,7 +40,7 @@ t.test('a file that is no capture causes an error with the reason', async (t) =>
     ['\n\n', /it is empty/],
     ['hello', /is not a capture of lyre trace/],
     [JSON.stringify(JSON.parse(captureHead(256)), undefined, 2), /with jq, use -c/],
-    ['PK\x03\x04', /it\.ndjson is a ZIP archive/],
+    ['PK\x03\x04', /it\.ndjson is not a capture/],
   ] as const) {
     await t.rejects(read(t, content), { name: 'UsageError', message }, content)
   }

@@ -67,8 +67,10 @@ t.test('the text of a key survives variables, editors and encodings', async (t) 
     t.equal(NetworkKey.parse(content).format(), TEXT, form)
     writeFileSync(file, content)
     t.equal(readNetworkKey(file).format(), TEXT, `${form}, in a file`)
-    t.equal(createLyre({ networkKey: String(content) }).headers['X-PUBLICKEY'], KEY.publicKey)
+    if (typeof content === 'string')
+      t.equal(createLyre({ networkKey: content }).headers['X-PUBLICKEY'], KEY.publicKey)
   }
+  t.throws(() => NetworkKey.parse(Buffer.from(TEXT, 'utf16le')), /save it as UTF-8/)
 })
 
 t.test('half a key and a damaged one are refused with their reason', async (t) => {
