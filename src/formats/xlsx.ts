@@ -25,7 +25,7 @@ const TYPES = 'application/vnd.openxmlformats-officedocument.spreadsheetml'
 export async function* xlsxOf(sheets: AsyncIterable<Sheet>): AsyncGenerator<Uint8Array> {
   const zip = new ZipWriter()
   const add = (name: string, texts: AsyncIterable<string> | Iterable<string>) =>
-    zip.add({ name: Buffer.from(name) }, deflated(texts))
+    zip.add({ name }, deflated(texts))
 
   // Some programs recognize the format by the first files.
   yield* add('_rels/.rels', [relationshipsOf([['officeDocument', 'xl/workbook.xml']])])

@@ -1,29 +1,22 @@
-// Writes a ZIP archive as a stream. The format is that of APPNOTE.TXT by PKWARE, section 4.3,
-// without ZIP64.
+// Writes a ZIP archive as a stream that makes its next bytes only when they are asked for.
 
+import { Zip, type ZipInputFile } from 'fflate/browser'
 import { UsageError } from '../errors.ts'
 
 /** The header, the descriptor and the directory entry of a file, without its name and extra. */
 export const FILE_BYTES = 30 + 16 + 46
 export const END_BYTES = 22
-/** 1 January 1980. */
-export const EARLIEST_DOS_TIME = (1 << 21) | (1 << 16)
-/** ZIP flags: the checksum follows the content (bit 3), and the file name is UTF-8 (bit 11). */
-const FLAGS = 0x0808
 const DEFLATE = 8
-const VERSION = 20
-const MADE_ON_UNIX = 0x0300 | VERSION
+const UNIX = 3
 const REGULAR_FILE = 0o100000
 const BYTES_MAX = 2 ** 32 - 1
 
-/** A number, and how many bytes it takes. */
-type Slot = readonly [value: number, bytes: 1 | 2 | 4]
-
 export interface ZipFile {
-  readonly name: Uint8Array
-  /** Its extra fields. */
-  readonly extra?: Uint8Array
-  readonly dosTime?: number
+  readonly name: string
+  /** The content of each extra field, by its id. */
+  readonly extra?: Record<number, Uint8Array>
+  /** The archive gets its local time. Default: the earliest one, 1 January 1980. */
+  readonly date?: Date | undefined
   readonly mode?: number | undefined
 }
 
@@ -31,81 +24,43 @@ export interface ZipFile {
 export type ZipContent = AsyncGenerator<Uint8Array, { sum: number; bytes: number }>
 
 export class ZipWriter {
-  readonly #directory: Uint8Array[] = []
-  #offset = 0
+  readonly #output: Uint8Array[] = []
+  #bytes = 0
+  readonly #zip = new Zip((error, piece) => {
+    if (error !== null) throw error
+    this.#output.push(piece)
+    this.#bytes += piece.length
+  })
 
   /** @throws UsageError if the file or the archive reaches 4 GiB; what `content` throws. */
   async *add(file: ZipFile, content: ZipContent): AsyncGenerator<Uint8Array> {
-    const { name, extra = new Uint8Array(), dosTime = EARLIEST_DOS_TIME, mode = 0o644 } = file
-    const kind: Slot[] = [
-      [VERSION, 2],
-      [FLAGS, 2],
-      [DEFLATE, 2],
-      [dosTime, 4],
-    ]
-    const lengths: Slot[] = [
-      [name.length, 2],
-      [extra.length, 2],
-    ]
-    const header = record(
-      [[0x04034b50, 4], ...kind, [0, 4], [0, 4], [0, 4], ...lengths],
-      name,
-      extra,
-    )
-    yield header
+    const { name, extra = {}, date = new Date(1980, 0), mode = 0o644 } = file
+    const attrs = (REGULAR_FILE | mode) << 16
+    const format = { compression: DEFLATE, os: UNIX, size: 0, crc: 0 }
+    const entry: ZipInputFile = { ...format, filename: name, extra, mtime: date, attrs }
+    this.#zip.add(entry)
 
-    let packedBytes = 0
     let step = await content.next()
     try {
       for (; !step.done; step = await content.next()) {
-        packedBytes += step.value.length
-        yield step.value
+        entry.ondata?.(null, step.value as Uint8Array<ArrayBuffer>, false)
+        yield* this.#output.splice(0)
       }
     } finally {
       await content.return({ sum: 0, bytes: 0 })
     }
-    const { sum, bytes } = step.value
-    if (Math.max(bytes, this.#offset + packedBytes) >= BYTES_MAX)
+
+    entry.crc = step.value.sum
+    entry.size = step.value.bytes
+    if (Math.max(entry.size, this.#bytes) >= BYTES_MAX)
       throw new UsageError('this is too large for one file: choose less')
-
-    const sizes: Slot[] = [
-      [sum, 4],
-      [packedBytes, 4],
-      [bytes, 4],
-    ]
-    const descriptor = record([[0x08074b50, 4], ...sizes])
-    yield descriptor
-
-    const place: Slot[] = [
-      [0, 2],
-      [0, 2],
-      [0, 2],
-      [(REGULAR_FILE | mode) * 0x10000, 4],
-      [this.#offset, 4],
-    ]
-    const slots: Slot[] = [[0x02014b50, 4], [MADE_ON_UNIX, 2], ...kind, ...sizes, ...lengths]
-    this.#directory.push(record([...slots, ...place], name, extra))
-    this.#offset += header.length + packedBytes + descriptor.length
+    entry.ondata?.(null, new Uint8Array(), true)
+    yield* this.#output.splice(0)
   }
 
   /** The last bytes of the archive. */
   end(): Uint8Array {
-    const entries = Buffer.concat(this.#directory)
-    const count: Slot = [this.#directory.length, 2]
-    const place: Slot[] = [
-      [entries.length, 4],
-      [this.#offset, 4],
-    ]
-    return Buffer.concat([
-      entries,
-      record([[0x06054b50, 4], [0, 4], count, count, ...place, [0, 2]]),
-    ])
+    this.#zip.end()
+    return Buffer.concat(this.#output.splice(0))
   }
-}
-
-/** Little-endian numbers, followed by other bytes. */
-export function record(slots: readonly Slot[], ...tail: readonly Uint8Array[]): Buffer {
-  const head = Buffer.alloc(slots.reduce((sum, [, bytes]) => sum + bytes, 0))
-  slots.reduce((at, [value, bytes]) => head.writeUIntLE(value, at, bytes), 0)
-  return Buffer.concat([head, ...tail])
 }

@@ -5,14 +5,7 @@
 
 import { crc32 } from 'node:zlib'
 import type { FileEntry } from '../../../protocol/files/files.ts'
-import {
-  EARLIEST_DOS_TIME,
-  END_BYTES,
-  FILE_BYTES,
-  record,
-  type ZipContent,
-  ZipWriter,
-} from '../../../src/formats/zip.ts'
+import { END_BYTES, FILE_BYTES, type ZipContent, ZipWriter } from '../../../src/formats/zip.ts'
 import type { Offer } from '../../../src/libraries/files/index.ts'
 
 /** Limited because looking up a file in an offer gets slower with the number of files. */
@@ -22,6 +15,7 @@ const BYTES_MAX = 4_000_000_000
 /** Each file takes a round trip to a holder, so small ones are read ahead. */
 const AHEAD = { filesMax: 32, fileBytesMax: 131_072 }
 const BLOCK = { headBytes: 5, bytesMax: 65_535 }
+const TIMESTAMP = { id: 0x5455, fieldBytes: 9 }
 
 /** Whether an archive can hold all files of an offer. */
 export function fitsArchive({ files, bytes }: Pick<Offer, 'files' | 'bytes'>): boolean {
@@ -30,8 +24,11 @@ export function fitsArchive({ files, bytes }: Pick<Offer, 'files' | 'bytes'>): b
 
 /** The size of the result of archiveOf(). */
 export function bytesOfArchive(files: readonly FileEntry[]): number {
-  const bytesOf = (file: FileEntry): number =>
-    FILE_BYTES + 2 * (nameOf(file).length + timestampOf(file).length) + bytesInBlocks(file.bytes)
+  const bytesOf = (file: FileEntry): number => {
+    const extraBytes = TIMESTAMP.id in timestampOf(file) ? TIMESTAMP.fieldBytes : 0
+    const repeatedBytes = Buffer.byteLength(nameOf(file)) + extraBytes
+    return FILE_BYTES + 2 * repeatedBytes + bytesInBlocks(file.bytes)
+  }
   return files.reduce((sum, file) => sum + bytesOf(file), END_BYTES)
 }
 
@@ -60,11 +57,8 @@ export async function* archiveOf(
 
     const content = inBlocks((await early.get(file)) ?? read(file.name), file.bytes)
     early.delete(file)
-    const dosTime = dosTimeOf(file, calendar)
-    yield* zip.add(
-      { name: nameOf(file), extra: timestampOf(file), dosTime, mode: file.mode },
-      content,
-    )
+    const date = localDateOf(file, calendar)
+    yield* zip.add({ name: nameOf(file), extra: timestampOf(file), date, mode: file.mode }, content)
   }
   yield zip.end()
 }
@@ -100,12 +94,11 @@ async function* inBlocks(
 
 function blockHead(leftBytes: number): Buffer {
   const length = Math.min(leftBytes, BLOCK.bytesMax)
-  const isLast = length === leftBytes
-  return record([
-    [Number(isLast), 1],
-    [length, 2],
-    [length ^ 0xffff, 2],
-  ])
+  const head = Buffer.alloc(BLOCK.headBytes)
+  head.writeUInt8(Number(length === leftBytes))
+  head.writeUInt16LE(length, 1)
+  head.writeUInt16LE(length ^ 0xffff, 3)
+  return head
 }
 
 async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
@@ -118,20 +111,18 @@ async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]>
  * Percent-encodes backslashes and colons, which Windows treats as folder and drive separators.
  * Distinct names stay distinct.
  */
-function nameOf({ name }: FileEntry): Buffer {
-  return Buffer.from(name.replace(/[\\:]|%(?=3A|5C|25)/g, encodeURIComponent))
+function nameOf({ name }: FileEntry): string {
+  return name.replace(/[\\:]|%(?=3A|5C|25)/g, encodeURIComponent)
 }
 
 /** The extra field "extended timestamp" of Info-ZIP, which has no time zone. */
-function timestampOf({ modifiedAt = -1 }: FileEntry): Uint8Array {
+function timestampOf({ modifiedAt = -1 }: FileEntry): Record<number, Uint8Array> {
   const seconds = Math.floor(modifiedAt / 1_000)
-  if (!(seconds >= 0 && seconds < 2 ** 32)) return new Uint8Array()
-  return record([
-    [0x5455, 2],
-    [5, 2],
-    [1, 1],
-    [seconds, 4],
-  ])
+  if (!(seconds >= 0 && seconds < 2 ** 32)) return {}
+  // The first byte says that only the time of the last change follows.
+  const content = Buffer.of(1, 0, 0, 0, 0)
+  content.writeUInt32LE(seconds, 1)
+  return { [TIMESTAMP.id]: content }
 }
 
 function calendarOf(timeZone: string | undefined): Intl.DateTimeFormat {
@@ -146,15 +137,18 @@ function calendarOf(timeZone: string | undefined): Intl.DateTimeFormat {
 }
 
 /**
- * The MS-DOS timestamp, the only one that some readers know. It is local time, from 1980 to 2107,
- * in steps of two seconds.
+ * The date for the MS-DOS timestamp, the only one that some readers know. Its local time is the
+ * time in the user's zone.
+ * @returns undefined outside the years 1980 to 2099.
  */
-function dosTimeOf({ modifiedAt = 0 }: FileEntry, calendar: Intl.DateTimeFormat): number {
-  if (!(modifiedAt > 0 && modifiedAt < Date.UTC(2107, 0))) return EARLIEST_DOS_TIME
+function localDateOf(
+  { modifiedAt = 0 }: FileEntry,
+  calendar: Intl.DateTimeFormat,
+): Date | undefined {
+  if (!(modifiedAt > 0 && modifiedAt < Date.UTC(2099, 0))) return undefined
   const parts = calendar.formatToParts(modifiedAt)
   const get = (wanted: string): number => Number(parts.find(({ type }) => type === wanted)?.value)
-  if (get('year') < 1980) return EARLIEST_DOS_TIME
-  const day = ((get('year') - 1980) << 9) | (get('month') << 5) | get('day')
-  const time = (get('hour') << 11) | (get('minute') << 5) | (get('second') >> 1)
-  return day * 0x10000 + time
+  if (get('year') < 1980) return undefined
+  const time = [get('hour'), get('minute'), get('second')] as const
+  return new Date(get('year'), get('month') - 1, get('day'), ...time)
 }
