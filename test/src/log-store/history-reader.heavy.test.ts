@@ -198,7 +198,7 @@ t.test('a file without a record causes an error with the reason', async (t) => {
     ['hello', /is not a log/],
     ['Date;Text\n1;2\n', /is not a log/],
     [record, /is not a log: .* with jq, use -c/],
-    ['PK\x03\x04', /it\.ndjson is a ZIP archive/],
+    ['PK\x03\x04', /it\.ndjson is not a log/],
   ] as const) {
     writeFileSync(file, text)
     await t.rejects(read(), { message }, text)
