@@ -65,6 +65,9 @@ const FIELDS = 'protocol/descriptions/fields.ts'
 const HELPERS =
   'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/text-encoding.ts src/base/times.ts src/base/version.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
 
+/** What the command and the fleet code need of nodes, and users do not. */
+const UNEXPORTED = 'protocol/status/shared-causes.ts src/libraries/devices/has-devices.ts'
+
 /** The project file, lines of JSON, formats of downloads and visitors: no part of the API. */
 const SHARED = 'src/project/ src/json-lines/ src/formats/ src/visitors/'
 
@@ -81,8 +84,8 @@ const IMPORTS_ONLY = {
   'src/project/':
     'protocol/ src/errors.ts src/base/ src/node/options/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
   // The fleet code may use the inside of updates, so that its needs do not become exports.
-  'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${SHARED}`,
-  'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/base/text-encoding.ts src/index.ts ${LIBRARY_ENTRIES}`,
+  'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
+  'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/base/text-encoding.ts src/index.ts ${LIBRARY_ENTRIES} ${UNEXPORTED}`,
   'src/log-store/': `src/index.ts src/json-lines/ ${HELPERS}`,
   'src/pipe/': `src/index.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
@@ -91,7 +94,7 @@ const IMPORTS_ONLY = {
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} ${ENGINES} protocol/chat/ sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
+  'cli/': `src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/status/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
   'cli/shared/': `src/index.ts ${OWN_SENDER} ${TEXT_OPTIONS} ${HELPERS} ${SHARED} cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',

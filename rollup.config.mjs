@@ -57,6 +57,8 @@ const ADAPTERS = {
  * path.
  */
 const PROGRAMS = { 'src/cli/main': 'cli/main.ts', 'sim/thread': 'sim/sweeps/thread-main.ts' }
+/** What the benchmarks measure beside the entries. */
+const MEASURED = { 'sim/run': 'sim/runs/run.ts' }
 
 /** All other packages are inlined. */
 const EXTERNAL = [
@@ -96,7 +98,7 @@ function chunkName({ name, moduleIds }) {
 
 const commonJs = {
   ...INPUT,
-  input: { ...LIBRARIES, ...ADAPTERS, ...PROGRAMS, 'web/built': '#built' },
+  input: { ...LIBRARIES, ...ADAPTERS, ...PROGRAMS, ...MEASURED, 'web/built': '#built' },
   plugins: [
     builtPage(),
     browserEntries(),

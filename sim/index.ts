@@ -42,43 +42,12 @@ export {
 export type { LogLine, LogLineNode, LogLineRecord } from '../src/node/log/lines.ts'
 export { Lyre } from '../src/node/lyre.ts'
 export { NetworkKey } from '../src/node/security/network-key.ts'
-export type {
-  LastingFault,
-  Moment,
-  MomentKind,
-  NodeCondition,
-  NodeFacts,
-} from '../src/node/status/simulation-timeline.ts'
-export type { WireEvent } from '../src/node/status/wire-reporter.ts'
 export type { Action } from '../src/node/transport/simulation-hooks.ts'
-export type { ChainRecord, Finding, Invariant } from './checker/findings.ts'
 export type { SimulatedDevice, SimulatedDevices, SimulatedDevicesOptions } from './devices.ts'
 export type { NodePlace, SimulationOptions } from './options.ts'
-export { FAULT_KINDS, NO_FAULTS, readFaults } from './runs/faults/fault-list-parser.ts'
 export type { CheckedFaults } from './runs/faults/fault-names.ts'
-export type {
-  CrashKind,
-  Faults,
-  FetchFault,
-  PartitionShape,
-  ReaderKind,
-} from './runs/faults/fault-options.ts'
-export type { Schedule, ScheduledFault, SparedFault } from './runs/faults/scheduled-fault.ts'
-export {
-  describePlan,
-  type Plan,
-  type Progress,
-  planRun,
-  type Repro,
-  type RunOptions,
-  readRepro,
-  reproOf,
-  run,
-  type Verdict,
-  type Watch,
-} from './runs/run.ts'
+export type { SparedFault } from './runs/faults/scheduled-fault.ts'
 export type { RunWifi } from './runs/wifi.ts'
-export { WORKLOADS, type WorkloadName } from './runs/workloads.ts'
 export type {
   FileContext,
   OfCopy,

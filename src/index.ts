@@ -39,7 +39,6 @@ import {
 } from './node/security/network-key.ts'
 
 export type { Uuid } from '../protocol/base/bytes.ts'
-export { WireError } from '../protocol/base/errors.ts'
 export type { Device, Via } from '../protocol/devices/device.ts'
 export type { BeaconCounts, BeaconKind, HeardBeacon } from '../protocol/discovery/beacon-kinds.ts'
 export type {
@@ -51,17 +50,9 @@ export type {
 export type { MdnsInstance, MdnsKind } from '../protocol/discovery/mdns-table.ts'
 export type { ScanProgress } from '../protocol/discovery/scan.ts'
 export type { SeedDiagnostics } from '../protocol/discovery/seeds.ts'
+export type { LogFields, LogLevel } from '../protocol/log/log.ts'
+export { LOG_LEVELS } from '../protocol/log/log.ts'
 export type {
-  LogEventName,
-  LogFields,
-  LogLevel,
-  LogRecord,
-  LogRecordV1,
-  LogRecordV2,
-} from '../protocol/log/log.ts'
-export { LOG_EVENTS, LOG_LEVELS } from '../protocol/log/log.ts'
-export type {
-  CollectedEvent,
   LoggingNode,
   LoggingNodeDiagnostics,
   LogRefusal,
@@ -74,12 +65,6 @@ export type {
   PeerState,
 } from '../protocol/peers/peer/peer-record.ts'
 export type { Synced } from '../protocol/peers/sync/member-sync.ts'
-export {
-  describeNoticers,
-  isShared as isSharedProblem,
-  type SharedCause,
-  sharedCausesOf,
-} from '../protocol/status/shared-causes.ts'
 export type { Problem } from '../protocol/status/status.ts'
 export type { PeerValue } from '../protocol/values/peer-values.ts'
 export { type Headers, isVisitor, type ZreCommand, type ZreMessage } from '../protocol/zre/zre.ts'
@@ -153,7 +138,6 @@ export type { LogDiagnostics } from './node/log/event-logger.ts'
 export type { LogLine, LogLineNode, LogLineRecord } from './node/log/lines.ts'
 export type { LogReceiverDiagnostics } from './node/log/log-receiver.ts'
 export type { LogSenderDiagnostics, LogTargetDiagnostics } from './node/log/pub-socket-sender.ts'
-export type { Observation } from './node/log/recorder.ts'
 export type { LogStream } from './node/log/stream.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options/options.ts'
 export {
@@ -181,7 +165,6 @@ export {
   type Finding,
   type FindingCode,
   findingsOf,
-  SEVERITIES,
   type SeedEvidence,
   type Severity,
   worstFirst,

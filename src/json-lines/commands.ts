@@ -2,7 +2,8 @@
 // The format is documented in docs/reference/pipe.md.
 
 import { type Lyre, type Peer, UsageError, type ValueOptions } from '../index.ts'
-import { devices, hasDevices } from '../libraries/devices/index.ts'
+import { hasDevices } from '../libraries/devices/has-devices.ts'
+import { devices } from '../libraries/devices/index.ts'
 import {
   ANY,
   BOOLEAN,

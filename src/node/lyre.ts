@@ -81,6 +81,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   readonly #events: Dispatcher
 
   /** @throws UsageError if an option is wrong. */
+  constructor(options: LyreOptions, host: Host)
+  /** @internal */
+  constructor(options: LyreOptions, host: Host, hooks?: SimulationHooks, stableId?: string)
   constructor(options: LyreOptions, host: Host, hooks?: SimulationHooks, stableId?: string) {
     super()
     this.clock = lendClock(clockOf(host), () => hooks?.handleWake())

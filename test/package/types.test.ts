@@ -10,10 +10,10 @@ import { createProject, ROOT, runProgram, succeed, TIMEOUT_MS, tool, write } fro
 
 /** Typical code with Lyre. The expected errors fail if a type has become `any`. */
 const PROGRAM = `
-import { createLyre, text, TimeoutError, UsageError, WireError, type Lyre, type LyreEvents } from 'lyre'
+import { createLyre, text, TimeoutError, UsageError, type Lyre, type LyreEvents } from 'lyre'
 import { encodeBeacon, type Uuid } from 'lyre/protocol'
 import { callContext, defineService, serve, use } from 'lyre/services'
-import { planRun, run, Simulation, type Verdict } from 'lyre/sim'
+import { check, type CheckResult, Simulation } from 'lyre/sim'
 
 export const lyre: Lyre = createLyre({ name: 'ada' })
 lyre.on('whisper', ({ peer, content }) => {
@@ -23,7 +23,7 @@ lyre.on('whisper', ({ peer, content }) => {
 })
 export class Late extends TimeoutError {}
 export function blame(error: unknown): UsageError | string {
-  return error instanceof UsageError ? error : error instanceof WireError ? error.message : ''
+  return error instanceof UsageError ? error : error instanceof TimeoutError ? error.message : ''
 }
 export async function live(): Promise<void> {
   await lyre.start()
@@ -50,8 +50,8 @@ serve(lyre, heater, { set: (on, { peer }) => new Date(on && peer ? 1 : 0) })
 export const removeHook: () => void = lyre.beforeStop(({ signal }) => lyre.drained({ signal }))
 export const simulation = new Simulation({ seed: 1 })
 export const simulated: Lyre = simulation.createLyre({ name: 'bob' })
-export const others = { encodeBeacon, planRun, run }
-export type Others = { readonly verdict: Verdict; readonly events: LyreEvents }
+export const others = { encodeBeacon, check }
+export type Others = { readonly result: CheckResult; readonly events: LyreEvents }
 // @ts-expect-error
 export const wrong: number = createLyre()
 // @ts-expect-error

@@ -1,8 +1,9 @@
 /** A machine that can dial out, but cannot be dialled. */
 
 import t from 'tap'
-import { planRun, run, Simulation } from '../../sim/index.ts'
+import { Simulation } from '../../sim/index.ts'
 import { describeFault } from '../../sim/runs/faults/schedule.ts'
+import { planRun, run } from '../../sim/runs/run.ts'
 import { planScenario } from '../../sim/scenarios/run.ts'
 import { scenario } from '../../sim/scenarios/scenario.ts'
 import { fault, play } from '../support/scenarios.ts'

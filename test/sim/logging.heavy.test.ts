@@ -4,15 +4,8 @@
  */
 
 import t from 'tap'
-import {
-  type Collector,
-  type LogLine,
-  type LogLineRecord,
-  planRun,
-  readRepro,
-  run,
-  Simulation,
-} from '../../sim/index.ts'
+import { type Collector, type LogLine, type LogLineRecord, Simulation } from '../../sim/index.ts'
+import { planRun, readRepro, run } from '../../sim/runs/run.ts'
 import type { Lyre } from '../../src/index.ts'
 import { FIDELITIES } from '../support/simulation.ts'
 

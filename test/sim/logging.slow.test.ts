@@ -1,7 +1,8 @@
 /** Whole runs with a collector. */
 
 import t from 'tap'
-import { type LogLine, planRun, run } from '../../sim/index.ts'
+import type { LogLine } from '../../sim/index.ts'
+import { planRun, run } from '../../sim/runs/run.ts'
 import { FIDELITIES } from '../support/simulation.ts'
 
 for (const [seed, workload] of [

@@ -4,7 +4,7 @@
  */
 
 import t from 'tap'
-import { planRun, type RunOptions, run } from '../../sim/index.ts'
+import { planRun, type RunOptions, run } from '../../sim/runs/run.ts'
 import { MUTANTS, type Mutant } from './mutants.ts'
 
 /** A mutant need not show in every run. */

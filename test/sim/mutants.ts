@@ -6,7 +6,7 @@
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import { StalledSessions } from '../../protocol/peers/liveness/stalled-sessions.ts'
 import { Mailbox } from '../../protocol/peers/peer/mailbox.ts'
-import type { Invariant } from '../../sim/index.ts'
+import type { Invariant } from '../../sim/checker/findings.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon-discovery.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import { Problems } from '../../src/node/reporting/problems.ts'

@@ -3,7 +3,7 @@
  * so delete a seed that passes without its fix, once a direct test proves the same.
  */
 
-import type { RunOptions } from '../../sim/index.ts'
+import type { RunOptions } from '../../sim/runs/run.ts'
 
 /** A run, and the fault that it found. Without `wifi`, it has cables. */
 export type KeptSeed = RunOptions & { readonly found: string }

@@ -1,9 +1,11 @@
 /** A narrow link that all its connections share, and the fault `slow`. */
 
 import t from 'tap'
-import { planRun, Random, readFaults, readRepro, run, Simulation } from '../../sim/index.ts'
+import { Random, Simulation } from '../../sim/index.ts'
 import { FaultPlayer } from '../../sim/runs/fault-player.ts'
+import { readFaults } from '../../sim/runs/faults/fault-list-parser.ts'
 import { checkSchedule, describeFault } from '../../sim/runs/faults/schedule.ts'
+import { planRun, readRepro, run } from '../../sim/runs/run.ts'
 import { shrink } from '../../sim/runs/schedule-shrinker.ts'
 import { planScenario } from '../../sim/scenarios/run.ts'
 import { scenario } from '../../sim/scenarios/scenario.ts'

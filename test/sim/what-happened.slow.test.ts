@@ -4,7 +4,8 @@
  */
 
 import t, { type Test } from 'tap'
-import { type LogLine, planRun, type RunOptions, run, Simulation } from '../../sim/index.ts'
+import { type LogLine, Simulation } from '../../sim/index.ts'
+import { planRun, type RunOptions, run } from '../../sim/runs/run.ts'
 import type { Lyre } from '../../src/index.ts'
 import { LogArchive, ROTATION } from '../../src/log-store/archive.ts'
 import { filesOf, readFiles, readingOf } from '../../src/log-store/file-reader.ts'

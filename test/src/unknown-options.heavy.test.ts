@@ -5,7 +5,8 @@
 
 import { Registry } from 'prom-client'
 import t from 'tap'
-import { check, planRun, run, Simulation, scenario } from '../../sim/index.ts'
+import { check, Simulation, scenario } from '../../sim/index.ts'
+import { planRun, run } from '../../sim/runs/run.ts'
 import { planScenario } from '../../sim/scenarios/run.ts'
 import {
   createCollector,

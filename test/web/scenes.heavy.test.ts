@@ -1,8 +1,9 @@
 /** The view models of a real network and of a recorded run. */
 
 import t from 'tap'
-import { planRun, run, Simulation } from '../../sim/index.ts'
+import { Simulation } from '../../sim/index.ts'
 import { Narrator } from '../../sim/runs/event-narrator.ts'
+import { planRun, run } from '../../sim/runs/run.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { Recording } from '../../web/server/view-models/run-recording.ts'
 import { wholeList } from '../support/list-patterns.ts'

@@ -20,6 +20,7 @@ import type { HistoryObserver, Random, Simulation } from 'lyre/sim'
 import { benchCosts } from './sim-costs.ts'
 import { benchGreenhouse, GREENHOUSE } from './sim-greenhouse.ts'
 import { benchSweeps } from './sweeps.ts'
+import { loadWorkloads } from './workloads.ts'
 
 const HELP = `npm run bench -- sim [options]
 
@@ -234,10 +235,11 @@ function median(numbers: number[]): number {
 
 /** A run without faults, with all checkers. */
 async function measureChecked({ nodes, fidelity, seconds }: Case, seed: number) {
+  const { planRun, run } = await loadWorkloads(values.entry ?? OURS)
   const startedAt = performance.now()
   const started = process.cpuUsage()
-  const plan = lyreSim.planRun({ seed, nodes, fidelity, ms: seconds * 1_000, faults: 'none' })
-  const { virtualSeconds, digest, verdict, ...counts } = await lyreSim.run(plan)
+  const plan = planRun({ seed, nodes, fidelity, ms: seconds * 1_000, faults: 'none' })
+  const { virtualSeconds, digest, verdict, ...counts } = await run(plan)
   if (verdict !== 'passed') console.log(`seed ${seed} ${verdict}: ${counts.invariant}`)
   const speed = virtualSeconds / ((performance.now() - startedAt) / 1_000)
   const power = virtualSeconds / secondsOf(started)
@@ -300,9 +302,10 @@ async function bench(one: Case): Promise<void> {
 
 /** Starts a full mesh with all checkers, and then runs ten virtual seconds without messages. */
 async function mesh(nodes: number): Promise<void> {
+  const { planRun, run } = await loadWorkloads(values.entry ?? OURS)
   const startedAt = performance.now()
   const started = process.cpuUsage()
-  const plan = lyreSim.planRun({
+  const plan = planRun({
     seed: 1,
     nodes,
     workload: 'mesh',
@@ -323,7 +326,7 @@ async function mesh(nodes: number): Promise<void> {
     },
   }
 
-  const { virtualSeconds } = await lyreSim.run(plan, watch, { untilMs: 20_000 })
+  const { virtualSeconds } = await run(plan, watch, { untilMs: 20_000 })
   const quietSeconds = (performance.now() - startedAt) / 1_000 - told.seconds
   const speed = (virtualSeconds - told.at / 1_000) / quietSeconds
   console.log(`${nodes} nodes, message, judged: then ${speed.toFixed(2)}x real time; ${mib()} MiB`)

@@ -2,7 +2,8 @@
 // not enforced automatically.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { devices, hasDevices } from '../../../src/libraries/devices/index.ts'
+import { hasDevices } from '../../../src/libraries/devices/has-devices.ts'
+import { devices } from '../../../src/libraries/devices/index.ts'
 
 /** Whether this node, or a peer, may say a line or set a topic. */
 export function maySpeak(lyre: Lyre, room: string, peer?: Peer): boolean {

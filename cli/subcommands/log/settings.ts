@@ -1,14 +1,9 @@
 // The flags that the subcommands of `lyre log` share, and the records that they choose.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { LOG_EVENTS } from '../../../protocol/log/log.ts'
 import { matchesPeer } from '../../../src/base/peer-words.ts'
-import {
-  LOG_EVENTS,
-  LOG_LEVELS,
-  type LogLevel,
-  type LogLine,
-  UsageError,
-} from '../../../src/index.ts'
+import { LOG_LEVELS, type LogLevel, type LogLine, UsageError } from '../../../src/index.ts'
 import { uncoloured } from '../../../src/json-lines/strip-ansi.ts'
 import { parseDuration, parseText, parseTime } from '../../shared/flags.ts'
 import { withPeerFilter } from '../../shared/peer-flags.ts'

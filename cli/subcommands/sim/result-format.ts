@@ -1,6 +1,8 @@
 // Describes the result of a workload's run, in words and as JSON.
 
-import { type Airtime, describePlan, type Finding, type Verdict } from '../../../sim/index.ts'
+import type { Finding } from '../../../sim/checker/findings.ts'
+import type { Airtime } from '../../../sim/index.ts'
+import { describePlan, type Verdict } from '../../../sim/runs/run.ts'
 import {
   type Outcome as AnyOutcome,
   endingOf,

@@ -2,17 +2,10 @@
 
 import { closeSync, openSync, readSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import {
-  FAULT_KINDS,
-  type Plan,
-  planRun,
-  type RunOptions,
-  type RunWifi,
-  readRepro,
-  UsageError,
-  WORKLOADS,
-  type WorkloadName,
-} from '../../../sim/index.ts'
+import { type RunWifi, UsageError } from '../../../sim/index.ts'
+import { FAULT_KINDS } from '../../../sim/runs/faults/fault-list-parser.ts'
+import { type Plan, planRun, type RunOptions, readRepro } from '../../../sim/runs/run.ts'
+import { WORKLOADS, type WorkloadName } from '../../../sim/runs/workloads.ts'
 import { readingRepro } from '../../../sim/sweeps/repro-file.ts'
 import { commandLine } from '../../../sim/sweeps/scenario-report.ts'
 import type { ScenarioSettings } from '../../../sim/sweeps/thread-messages.ts'

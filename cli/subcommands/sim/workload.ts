@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import type { Writable } from 'node:stream'
 import manifest from '../../../package.json' with { type: 'json' }
-import { reproOf, type Verdict } from '../../../sim/index.ts'
+import { reproOf, type Verdict } from '../../../sim/runs/run.ts'
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import { writeRepro } from '../../../sim/sweeps/repro-file.ts'
 import type { Job } from '../../../sim/sweeps/thread-messages.ts'

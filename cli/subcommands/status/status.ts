@@ -1,6 +1,11 @@
 // `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
 
 import { withMore } from '../../../protocol/base/short-lists.ts'
+import {
+  describeNoticers,
+  isShared as isSharedProblem,
+  type SharedCause,
+} from '../../../protocol/status/shared-causes.ts'
 import { formatCompactAge } from '../../../src/base/durations.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { listingOf } from '../../../src/fleet/common/device-listing.ts'
@@ -20,12 +25,9 @@ import {
 } from '../../../src/fleet/survey/node-search.ts'
 import type { Row, Survey } from '../../../src/fleet/survey/node-summary.ts'
 import {
-  describeNoticers,
   findingsOf,
-  isSharedProblem,
   type Peer,
   type Problem,
-  type SharedCause,
   type StatusWatch,
   UsageError,
 } from '../../../src/index.ts'

@@ -1,8 +1,9 @@
 // Asks the network for the list of devices, the installed programs and the deploys.
 
 import { UsageError } from '../../index.ts'
+import { hasDevices } from '../../libraries/devices/has-devices.ts'
 import type { DeviceListing } from '../../libraries/devices/index.ts'
-import { devices, hasDevices } from '../../libraries/devices/index.ts'
+import { devices } from '../../libraries/devices/index.ts'
 import type { Installation } from '../../libraries/files/index.ts'
 import { findOffers } from '../../libraries/files/index.ts'
 import { ownSenderOf } from '../../node/own-sender.ts'

@@ -2,11 +2,11 @@
 // whether the result is complete.
 
 import { listFirst } from '../../../protocol/base/short-lists.ts'
+import { type SharedCause, sharedCausesOf } from '../../../protocol/status/shared-causes.ts'
 import { isExpectedAs } from '../../base/peer-words.ts'
 import { compareTexts, sorted } from '../../base/sort-order.ts'
 import { pluralize } from '../../base/wording.ts'
 import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../index.ts'
-import { type SharedCause, sharedCausesOf } from '../../index.ts'
 import { isNameless, isTab, isVisitor } from '../../visitors/visitor-headers.ts'
 import { listingOf } from '../common/device-listing.ts'
 import { type DeviceRow, deviceOfName, deviceRowsOf } from './device-presence.ts'

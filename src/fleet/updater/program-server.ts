@@ -1,7 +1,8 @@
 // Answers `lyre output` and `lyre restart` in the updater. Spec: programs/programs.md.
 
 import type { Channel, Lyre, Peer } from '../../index.ts'
-import { devices, hasDevices } from '../../libraries/devices/index.ts'
+import { hasDevices } from '../../libraries/devices/has-devices.ts'
+import { devices } from '../../libraries/devices/index.ts'
 import {
   type Batch,
   CHANNEL,

@@ -6,7 +6,6 @@
 import { systemHost } from '../../host/system/index.ts'
 import type { Admitted, OwnerKeys } from '../../node/additions/pairing/admission-owner.ts'
 import type { PairingPlace } from '../../node/additions/pairing/pairing.ts'
-import { deviceNodeOf } from '../../node/devices/device-node.ts'
 import { Lyre } from '../../node/lyre.ts'
 import { checkReachable } from '../kit.ts'
 import { Devices } from './devices.ts'
@@ -45,12 +44,6 @@ const HERE: PairingPlace = {
 export function devices(lyre: Lyre): Devices {
   checkReachable(lyre, 'devices()')
   return new Devices(lyre)
-}
-
-/** Whether a node has a device key, and so a list. */
-export function hasDevices(lyre: Lyre): boolean {
-  checkReachable(lyre, 'hasDevices()')
-  return deviceNodeOf(lyre) !== undefined
 }
 
 /**

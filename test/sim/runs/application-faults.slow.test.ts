@@ -4,9 +4,10 @@
  */
 
 import t from 'tap'
-import { planRun, type RunOptions, run, Simulation } from '../../../sim/index.ts'
+import { Simulation } from '../../../sim/index.ts'
 import { ApplicationFaults, IntendedError } from '../../../sim/runs/application-faults.ts'
 import { NO_FAULTS } from '../../../sim/runs/faults/fault-list-parser.ts'
+import { planRun, type RunOptions, run } from '../../../sim/runs/run.ts'
 import { Random } from '../../../sim/world/random.ts'
 import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { FIDELITIES } from '../../support/simulation.ts'

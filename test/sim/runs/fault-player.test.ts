@@ -1,9 +1,10 @@
 /** The player causes and repairs the faults of a schedule. */
 
 import t from 'tap'
-import { planRun, readRepro, run, Simulation } from '../../../sim/index.ts'
+import { Simulation } from '../../../sim/index.ts'
 import { Narrator } from '../../../sim/runs/event-narrator.ts'
 import { FaultPlayer } from '../../../sim/runs/fault-player.ts'
+import { planRun, readRepro, run } from '../../../sim/runs/run.ts'
 
 /** Plays faults on the machines a and b. `history` has a line for each change. */
 async function play(...faults) {

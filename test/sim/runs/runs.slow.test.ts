@@ -1,17 +1,9 @@
 /** Whole runs: kept seeds, repeated runs, and the options of a run. */
 
 import t from 'tap'
-import {
-  describePlan,
-  FAULT_KINDS,
-  NO_FAULTS,
-  planRun,
-  Random,
-  readFaults,
-  readRepro,
-  reproOf,
-  run,
-} from '../../../sim/index.ts'
+import { Random } from '../../../sim/index.ts'
+import { FAULT_KINDS, NO_FAULTS, readFaults } from '../../../sim/runs/faults/fault-list-parser.ts'
+import { describePlan, planRun, readRepro, reproOf, run } from '../../../sim/runs/run.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { SEEDS } from '../seeds.ts'
 

@@ -1,8 +1,10 @@
 /** Schedules: how they are drawn, checked and told. */
 
 import t from 'tap'
-import { FAULT_KINDS, NO_FAULTS, Random, readFaults, readRepro } from '../../../sim/index.ts'
+import { Random } from '../../../sim/index.ts'
+import { FAULT_KINDS, NO_FAULTS, readFaults } from '../../../sim/runs/faults/fault-list-parser.ts'
 import { checkSchedule, describeFault, endOf } from '../../../sim/runs/faults/schedule.ts'
+import { readRepro } from '../../../sim/runs/run.ts'
 import { drawSchedule } from '../../../sim/runs/schedule-generator.ts'
 
 const MACHINES = ['store', 'ada', 'bob', 'eve', 'max']

@@ -1,7 +1,7 @@
 /** The WiFi of a workload's run. */
 
 import t from 'tap'
-import { describePlan, planRun, readRepro, run } from '../../../sim/index.ts'
+import { describePlan, planRun, readRepro, run } from '../../../sim/runs/run.ts'
 import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-flag.ts'
 
 t.test('a swarm draws a WiFi for some small runs, unless the options decide', async (t) => {

@@ -1,7 +1,8 @@
 /** Whole runs on machines with wrong clocks, few sockets, WiFi power saving or busy processors. */
 
 import t from 'tap'
-import { planRun, run, Simulation } from '../../../sim/index.ts'
+import { Simulation } from '../../../sim/index.ts'
+import { planRun, run } from '../../../sim/runs/run.ts'
 import { FIDELITIES, Told } from '../../support/simulation.ts'
 
 for (const fidelity of FIDELITIES) {

@@ -4,7 +4,8 @@ import { SHORT_ID_DIGITS } from '../../../protocol/devices/effective-rights.ts'
 import { OWNER } from '../../../protocol/devices/rights.ts'
 import { FORMER_ROLE } from '../../../src/fleet/common/device-listing.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/devices/index.ts'
+import { hasDevices } from '../../../src/libraries/devices/has-devices.ts'
+import { type DeviceListing, devices } from '../../../src/libraries/devices/index.ts'
 import type { ViewDetails, ViewDevice } from '../../shared/view-model.ts'
 
 /** The devices of the network of one node. Without a device key, there are none. */

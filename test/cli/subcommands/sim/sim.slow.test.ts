@@ -7,7 +7,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { planRun, run } from '../../../../sim/index.ts'
+import { planRun, run } from '../../../../sim/runs/run.ts'
 import {
   type Command,
   callCommand,

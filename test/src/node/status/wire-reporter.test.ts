@@ -1,7 +1,8 @@
 /** The wire events of a node: messages with their connection, and confirmations. */
 
 import t, { type Test } from 'tap'
-import { planRun, run, Simulation } from '../../../../sim/index.ts'
+import { Simulation } from '../../../../sim/index.ts'
+import { planRun, run } from '../../../../sim/runs/run.ts'
 import type { Lyre } from '../../../../src/node/lyre.ts'
 import type { WireEvent } from '../../../../src/node/status/wire-reporter.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
