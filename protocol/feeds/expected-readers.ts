@@ -28,8 +28,8 @@ export class ExpectedReaders {
     const expected = new Set(counted.filter((it) => !it.isForgotten).map(({ reader }) => reader))
     for (const { reader } of all) {
       const { node, folder = NO_FOLDER } = splitReaderKey(reader)
-      // Drop this reader's key without a folder id: it is a duplicate, sent or relayed by an older
-      // Lyre (feeds.md 7.6).
+      // Drop this reader's key without a folder id: it is a duplicate, which an earlier release has
+      // stored (feeds.md 7.6).
       if (folder !== NO_FOLDER) expected.delete(node)
     }
     for (const { reader, origin, branchPositions } of all) {

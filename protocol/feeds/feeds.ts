@@ -355,8 +355,8 @@ export function writeAckTails(writer: Writer, acks: readonly Ack[]): void {
 }
 
 /**
- * Reads what writeAckTails() wrote, and adds the flags and folder ids to `acks`. Earlier versions
- * write neither.
+ * Reads what writeAckTails() wrote, and adds the flags and folder ids to `acks`. The files of
+ * earlier releases have neither.
  */
 export function readAckTails(source: Reader, acks: readonly Ack[]): Ack[] {
   const flagged = acks.map((ack) => ({ ack, flags: source.left > 0 ? source.u8() : 0 }))

@@ -74,7 +74,7 @@ export interface SavedPeers {
   readonly waitEndsAt?: number | undefined
 }
 
-/** Encodes a position. Earlier versions read its first part, and ignore the rest. */
+/** Encodes a position. */
 export function encodePosition({ parts, start, isForgotten, age }: SavedPosition): Uint8Array {
   const writer = new Writer().u8(VERSION)
   writePart(writer, parts[0] as SavedPart)
@@ -201,7 +201,7 @@ export interface SavedReplaced {
   readonly folders: readonly string[]
 }
 
-/** Earlier versions read the ids, and ignore the rest. */
+/** Encodes the ids, and then their folders. */
 export function encodeReplaced({ ids, folders }: SavedReplaced): Uint8Array {
   const writer = new Writer().u8(VERSION)
   writeList(writer, ids, (_, id) => writer.text1(id))

@@ -17,7 +17,7 @@ export interface VersionMetadata {
   readonly id: string
   readonly plain?: { readonly id: string } | undefined
   readonly at: number
-  /** Absent if a node with an older release of Lyre has published or relayed the version. */
+  /** Absent if an earlier release has stored the version without one. */
   readonly replaces?: Ancestry | undefined
 }
 

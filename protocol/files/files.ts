@@ -1,6 +1,5 @@
 // The wire formats of file sharing: manifests, offers and messages. A "whole" manifest contains a
-// "plain" one, which lists only the files that every system can write, and is the only kind that
-// earlier versions of Lyre read.
+// "plain" one, which lists only the files that every system can write.
 // Spec: files.md.
 
 import { bytesToUuid, concatenate, cut, Reader, uuidToBytes, Writer } from '../base/bytes.ts'
@@ -69,7 +68,7 @@ export type OfferId = string
 export type SeriesId = string
 
 /**
- * What an entry has besides its name and content. Earlier versions of Lyre publish neither field.
+ * What an entry has besides its name and content. A plain manifest has neither field.
  */
 export interface Attributes {
   /** The permissions, at most 0o777. Windows publishes none. */
@@ -125,7 +124,7 @@ export interface Manifest {
 type Content = Pick<Manifest, 'files' | 'hashes'>
 
 /**
- * The files of a version that earlier versions of Lyre can fetch. Their pieces are the first ones.
+ * The files of a version that every system can write. Their pieces are the first ones.
  */
 export interface PlainVersion {
   readonly id: OfferId
@@ -156,11 +155,11 @@ export interface OfferValue {
   /** Whether the node waits for free disk space. */
   readonly full: boolean
   /**
-   * The subset that earlier versions of Lyre can fetch. Absent if the version is plain itself.
+   * The subset that every system can write. Absent if the version is plain itself.
    * Fetching nodes announce it too.
    */
   readonly plain?: PlainVersion | undefined
-  /** Absent if a node with an older release of Lyre has published or relayed the version. */
+  /** Absent if an earlier release has stored the version without one. */
   readonly replaces?: Ancestry | undefined
   /** Present if `deploy` has published the version. */
   readonly release?: Release | undefined
@@ -216,7 +215,7 @@ export function encodeManifest(manifest: Manifest, plainCount = 0): Uint8Array {
   return writer.finish()
 }
 
-/** Encodes the manifest that earlier versions of Lyre read. */
+/** Encodes a manifest without folders, links and attributes. */
 export function encodePlainManifest(manifest: Content): Uint8Array {
   return writeFiles(new Writer().u8(PLAIN), manifest).finish()
 }

@@ -10,7 +10,6 @@ import { type Proof, readProof } from './signatures.ts'
 
 /**
  * A machine's key. It starts like an offer key, so all nodes that use files receive the value.
- * Earlier versions of Lyre ignore it.
  */
 const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
 const PACKAGES_KEY = /^lyre\/files\/packages-[\da-f]{8}\/(.+)$/s

@@ -75,7 +75,7 @@ export function encodeDigest(digest: Digest): string {
   return digest.map((sum) => (sum === 0 ? '' : sum.toString(36))).join()
 }
 
-/** Undefined if the status has no digest, as with a bridge of an older version. */
+/** Undefined if the status has no digest. */
 export function decodeDigest(status: Body): Digest | undefined {
   const sums = propertyOf(status, 'digest')?.split(',', PART_COUNT + 1) ?? []
   if (sums.length !== PART_COUNT || !sums.every((sum) => /^[0-9a-z]{0,7}$/.test(sum))) {

@@ -75,7 +75,7 @@ export function isListedCall(calls: readonly string[], service: string, method: 
 }
 
 /**
- * The listed methods of a node by service. Older versions of Lyre do not announce their methods;
+ * The listed methods of a node by service. A node with more than 1,024 methods lists none;
  * then `calls` names them.
  */
 export function listedMethods(

@@ -51,9 +51,9 @@ export interface NodeStatus {
   readonly version: string | null
   /** How many of the node's peers are responsive and have been connected for a while. */
   readonly peerCount: number
-  /** Its wall clock, in milliseconds since 1970. Earlier versions send none. */
+  /** Its wall clock, in milliseconds since 1970. */
   readonly wallMs?: number
-  /** The version of its Lyre. Release 0.4 sends none. */
+  /** The version of its Lyre. */
   readonly lyreVersion?: string
   /** The worst first. */
   readonly problems: readonly Problem[]

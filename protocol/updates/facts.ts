@@ -53,7 +53,7 @@ export interface KeptVersionFacts {
   readonly id: string
   /** As in an installation. */
   readonly content: string
-  /** Equal for versions that can stand for each other. An updater of 0.7 leaves it out. */
+  /** Equal for versions that can stand for each other. */
   readonly fingerprint?: string | undefined
   readonly origin?: VersionOrigin | undefined
   /** The names in its `needs`. */
@@ -118,7 +118,7 @@ export interface InstallationFacts {
     | undefined
   /** The privileges and limits of the programs, by their names in the project file. */
   readonly settings?: Readonly<Record<string, string>> | undefined
-  /** How each program has fared. An updater of 0.7 leaves it out. */
+  /** How each program has fared. Missing if the fetcher does not run the programs. */
   readonly runs?: readonly RunFacts[] | undefined
   /** By the name of a secret, the random id of its value. */
   readonly secretIds?: Readonly<Record<string, string>> | undefined

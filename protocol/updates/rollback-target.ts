@@ -10,7 +10,7 @@ export type MachineVersions = Pick<MachineValue, 'current' | 'previous' | 'offer
 /**
  * The rollback target: the last version that the fleet ran before the latest, even if the latest
  * reached no machine (releases.md 4.3).
- * @param offers supply the stages that machines with an earlier Lyre do not report.
+ * @param offers supply the stages that an earlier release has not stored on the machines.
  * @returns undefined if no machine can serve it.
  */
 export function rollbackOf(

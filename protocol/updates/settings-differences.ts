@@ -42,7 +42,7 @@ export function isComparable({ services }: SettingsFacts): boolean {
 /** @param wanted its `programs` have the file of each service, or an empty string. */
 export function compareSettings(wanted: SettingsFacts, actual: SettingsFacts): Difference[] {
   if (actual.services === undefined)
-    return [doubt('has unknown settings, because its Lyre is older')]
+    return [doubt('has unknown settings, because it announces none')]
 
   const surplus = new Set(actual.services)
   const missing: string[] = []

@@ -223,9 +223,9 @@ function hasTurn(known: KnownOffers, key: string, announced: OfferValue): boolea
 }
 
 /**
- * Whether to take a version from a connected publisher with an earlier Lyre, which sends no
- * ancestry. Not if it merely outbid our version with the next `at`: then it was left running by
- * mistake, and its user does not want a rollback.
+ * Whether to take a version without an ancestry from a connected publisher. Not if it merely outbid
+ * our version with the next `at`: then it was left running by mistake, and its user does not want a
+ * rollback.
  */
 function isTrusted(value: OfferValue, current: VersionMetadata | undefined): boolean {
   if (value.replaces !== undefined) return false

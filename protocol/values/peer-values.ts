@@ -32,8 +32,7 @@ export interface PeerValue<Value = unknown> {
   /** Whether the owner is gone, and the value is only there because of its `keepMs`. */
   readonly isOld: boolean
   /**
-   * The group for which the owner set it. Missing if it is for all peers, or if an earlier Lyre has
-   * sent it.
+   * The group for which the owner set it. Missing if it is for all peers.
    */
   readonly group?: string
   /** How long it stays after the owner is gone. */

@@ -214,7 +214,7 @@ export interface ScenarioVerdict {
   /** What the programs have got done, and what not. */
   readonly work?: RunWork
   /**
-   * What has run in the thread so far. Missing outside of sweeps, and in earlier copies of Lyre.
+   * What has run in the thread so far. Missing outside of sweeps.
    */
   readonly functions?: FunctionCoverage | 'no inspector'
   /** Missing if all programs are functions. */

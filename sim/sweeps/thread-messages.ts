@@ -38,7 +38,7 @@ export interface Setup extends ProjectLookup {
   /** The absolute path of the scenario. Without it, the thread plays Lyre's own workloads. */
   readonly scenario: string | undefined
   readonly compiler: Compiler | undefined
-  /** The programs that other threads have bundled. Earlier copies of Lyre leave it out. */
+  /** The programs that other threads have bundled. */
   readonly bundled?: readonly SharedBuild[]
 }
 
@@ -47,9 +47,9 @@ export interface ScenarioSettings {
   readonly faults?: string | undefined
   readonly stormMs?: number | undefined
   readonly calmMs?: number | undefined
-  /** Left out if it is not given, because earlier copies of Lyre refuse the key. */
+  /** Left out if it is not given. */
   readonly wifi?: RunWifi
-  /** Left out if it is not given, because earlier copies of Lyre refuse the key. */
+  /** Left out if it is not given. */
   readonly strict?: boolean
   readonly failOnErrors?: boolean | undefined
   readonly capacity?: CapacityTrial

@@ -92,8 +92,8 @@ export class RestartDetector {
 }
 
 /**
- * The stable id of a node, if the line has it. Older Lyre versions send it only in the fields of
- * their `start` record.
+ * The stable id of a node, if the line has it. The logs that earlier releases have saved have it
+ * only in the fields of their `start` record.
  */
 export function stableIdOf(line: LogLine): string | undefined {
   const isStart = line.event === 'record' && line.record.event === 'start'

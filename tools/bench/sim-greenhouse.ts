@@ -24,8 +24,8 @@ type Seconds = Readonly<Record<(typeof FIGURES)[number], number>>
 
 /**
  * Measures and prints.
- * @param other a built checkout to compare with. Both builds then run its greenhouse, because an
- * earlier Lyre may not understand ours.
+ * @param other a built checkout to compare with. Both builds then run its greenhouse, because the
+ *   other build may not understand ours.
  */
 export function benchGreenhouse(seeds: number, runs: number, other?: string): void {
   const example = join(other ?? ROOT, GREENHOUSE)

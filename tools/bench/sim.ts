@@ -180,7 +180,9 @@ class Crowd {
 }
 
 /** The cheapest possible checker, which gets all events. */
-function count(counts: Record<Exclude<keyof HistoryObserver, 'disk' | 'powerCut'>, number>): HistoryObserver {
+function count(
+  counts: Record<Exclude<keyof HistoryObserver, 'disk' | 'powerCut'>, number>,
+): HistoryObserver {
   return {
     datagram: () => void counts.datagram++,
     octets: () => void counts.octets++,

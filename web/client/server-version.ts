@@ -6,7 +6,7 @@ let hasWarned = false
 
 /**
  * Warns once if the server is older than this page.
- * @param header the value of `SERVER_HEADER`. Servers up to 0.5 name no versions in it.
+ * @param header the value of `SERVER_HEADER`.
  * @returns why the page cannot work with this server, if it cannot.
  */
 export function checkServerVersion(header: string): string | undefined {

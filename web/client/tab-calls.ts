@@ -112,7 +112,7 @@ export class TabCalls {
     void this.#describe({ name }, validator)
   }
 
-  /** A command of its own, because an older server refuses it, and the tab works without it. */
+  /** A command of its own, because the tab also works if the server refuses it. */
   async #describe(names: object, validator: StandardSchema | undefined): Promise<void> {
     try {
       const schema = JSON.stringify(jsonSchemaOf(validator))
@@ -177,7 +177,7 @@ export class TabCalls {
   async #catchUp(): Promise<void> {
     for (let expectedMs = PROMPT_TRIP_MS; ; ) {
       const sentAt = performance.now()
-      // An older server refuses the command, and a lost session cancels its calls itself.
+      // A lost session cancels its calls itself.
       await this.#request({ catchUp: true }).catch(() => {})
       const tripMs = performance.now() - sentAt
       if (tripMs <= expectedMs) return

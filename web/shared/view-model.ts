@@ -77,7 +77,7 @@ export interface ViewProblem {
 export interface NodeStatus {
   /** The id of the node. */
   readonly node: string
-  /** `pending`: its answer is on its way. `unknown`: it runs an earlier Lyre, or Zyre. */
+  /** `pending`: its answer is on its way. `unknown`: it runs Zyre. */
   readonly state: 'known' | 'pending' | 'unknown'
   readonly startedAt: number | null
   readonly version: string | null

@@ -223,7 +223,7 @@ export class RolloutReport {
     const total = machines.length + missing.length
     if (former === undefined && !isStaged) {
       print(
-        `${name} runs an earlier Lyre, or fetches without --atomic: it gets the version in the last stage, without probation${data.length > 0 ? ', and does not remember --data' : ''}`,
+        `${name} fetches without --atomic: it gets the version in the last stage, without probation${data.length > 0 ? ', and does not remember --data' : ''}`,
       )
     }
 

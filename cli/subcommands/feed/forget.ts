@@ -105,7 +105,7 @@ async function forgetAt(
       `no running node lists an absent reader ${sanitize(word)} of the feed ${sanitize(name)}: see lyre feed status, or add the --state of a writer`,
     )
   } else if (left.length > 0) {
-    const advice = isForbidden(lyre) ? 'this machine needs the right keep' : 'update Lyre there'
+    const advice = isForbidden(lyre) ? 'this machine needs the right keep' : 'try again'
     printError(`${sanitize(word)} is still listed by ${left.join(', ')}: ${advice}`, [])
   }
   return before.length > 0 && left.length === 0 ? 0 : 1

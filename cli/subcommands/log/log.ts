@@ -88,7 +88,7 @@ export function declare(subcommand: Subcommand): void {
   logOption(
     subcommand,
     '--listen <endpoint>',
-    'where Zyre and earlier Lyre nodes connect to (default any free port)',
+    'where Zyre nodes connect to (default any free port)',
   )
   const hold = 'how long to wait for older records, to show all in order (default 200ms)'
   logOption(subcommand, '--hold <duration>', hold, parseDuration)

@@ -107,8 +107,11 @@ export async function isAccepted(
   const { refusals, unknown, unused } = await checkWrites(lyre, map, values, signal)
   for (const warning of unused) warn(sanitize(warning))
   if (unknown.length > 0) {
-    const why = 'their Lyre is older, or they have not answered'
-    warn(sanitize(`cannot ask whether ${listNames(unknown)} would accept this, because ${why}`))
+    warn(
+      sanitize(
+        `cannot ask whether ${listNames(unknown)} would accept this, because they have not answered`,
+      ),
+    )
   }
 
   const [first] = refusals

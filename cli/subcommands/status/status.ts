@@ -86,7 +86,7 @@ const WORDS: Readonly<Partial<Record<Row['state'], string>>> = {
   ok: 'ok',
   missing: 'missing',
   pending: 'no answer',
-  unknown: 'unknown: a Zyre node or an earlier Lyre',
+  unknown: 'unknown: a Zyre node',
 }
 
 /** Declares the flags and the action of `lyre status`. */
@@ -229,7 +229,7 @@ async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Pr
   if (done.length > 0) print(`Acknowledged the losses of ${done.join(', ')}.`)
   if (left.length === 0) return true
   printError(`the losses of ${left.join(', ')} are still reported`, [
-    'a node keeps them if it has lost more meanwhile, or has an earlier Lyre',
+    'a node keeps them if it has lost more meanwhile',
     'with an enforced list of devices, only an owner can acknowledge them',
   ])
   return false

@@ -78,7 +78,7 @@ export async function lookAtSecrets(
   )
   run.operator.signal.throwIfAborted()
 
-  // An updater of 0.7 announces no id, so nothing shows that this computer's value is stale.
+  // If a copy announces no id, nothing shows that this computer's value is stale.
   const isConfirmed = ({ program, secret }: RunningCopy): boolean =>
     copies.some((one) => one.program === program && one.secret === secret && !needed.includes(one))
   const unread = needed.filter((one) => one.id && !settings.has(one.machine) && !isConfirmed(one))

@@ -26,7 +26,7 @@ export interface RunningCopy {
   readonly machine: string
   readonly program: string
   readonly secret: string
-  /** The id of its value. An updater of 0.7 announces none. */
+  /** The id of its value, if its machine announces one. */
   readonly id: string | undefined
 }
 

@@ -59,7 +59,7 @@ export function needsOf(project: Project, machine: ProjectMachine): SettingsFact
   }
 }
 
-/** @param facts what the machine announces. An earlier Lyre announces less, or nothing. */
+/** @param facts what the machine announces. A plain fetcher announces less, or nothing. */
 export function differencesOf(
   project: Project,
   machine: ProjectMachine,

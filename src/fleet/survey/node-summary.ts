@@ -183,7 +183,7 @@ function doubtsOf(
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
 
-  // Also compare peer counts, because member lists are not sent by older versions, and do not apply
+  // Also compare peer counts, because member lists do not apply
   // to nodes behind a gateway.
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
   const moreCount = widest.peerCount + 1 - all.length

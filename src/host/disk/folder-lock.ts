@@ -1,5 +1,5 @@
 // Locks a folder with a lock file that describes the owning process, and with an OS-level lock
-// where there is one. Released versions of Lyre know only the file.
+// where there is one.
 
 import { codeOf } from '../../base/disk-helpers.ts'
 import { UsageError } from '../../errors.ts'
@@ -110,7 +110,7 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
       }
 
       if (!isForbidden(fs, path)) return systemLock?.doubt()
-      return `this process may not read ${path}, so a node of an earlier Lyre may share the folder: remove that file if no other node runs`
+      return `this process may not read ${path}, so another node may share the folder: remove that file if no other node runs`
     },
   }
 }

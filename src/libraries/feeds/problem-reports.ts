@@ -220,7 +220,7 @@ export class FeedReports {
   /** The reader takes an entry for its name without knowing whether it was delivered before. */
   handleMayRepeat(name: string, missing: readonly string[]): void {
     const nodes = missing.join(', ')
-    const text = `the reader of the feed ${this.feed} is new, and has no answer from ${nodes} about earlier readers named ${name}. If it is the first, all is well. If it replaces one, it may repeat entries: next time, start writers and keepers first, with a Lyre later than 0.5.0`
+    const text = `the reader of the feed ${this.feed} is new, and has no answer from ${nodes} about earlier readers named ${name}. If it is the first, all is well. If it replaces one, it may repeat entries: next time, start writers and keepers first`
     this.#warnOfRepeat(text, `${this.feed} ${nodes}`)
   }
 

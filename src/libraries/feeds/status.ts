@@ -66,8 +66,8 @@ export function statusOf({ store, links, peerStates, reports }: FeedContext): Fe
   for (const member of [self, ...members].filter(({ isReader }) => isReader)) {
     const { key, name } = member
     const full = links.readerKeyOf(member)
-    // Fall back to the short key, because acknowledgements from transient readers and from an
-    // earlier Lyre have no folder id.
+    // Fall back to the short key, because acknowledgements of transient readers, and those that an
+    // earlier release has stored, have no folder id.
     present.set(known.has(full) || !known.has(key) ? full : key, { name, backlog: entries })
   }
   const keys = new Set(present.keys())

@@ -73,8 +73,8 @@ interface MemberRecord {
   readonly peer: Peer
   status: FleetStatus
   /**
-   * Whether the peer sent the status itself. If false, it runs an earlier Lyre, and the status is
-   * derived from its offer and messages.
+   * Whether the peer sent the status itself. If false, it has too many offers or live values for
+   * that, and the status is derived from its offer and messages.
    */
   isOwnStatus: boolean
   /** The transfer progress of the version in `status`. */

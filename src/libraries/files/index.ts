@@ -244,7 +244,8 @@ export async function deployBack(
 
 /**
  * Finds the machines of a group on which an application is installed. Those that announce no
- * installation, as with `lyre fetch --packages`, have only `name` and `peer`. This node joins the group.
+ * installation, as with `lyre fetch --packages`, have only `name` and `peer`. This node joins the
+ * group.
  * @throws as `lyre.synced()` does.
  */
 export function findInstallations(

@@ -385,8 +385,8 @@ export class Offer {
       like: options.like,
       omitsDates: options.omitsDates,
       series: options.series ?? seriesOf(this.#key),
-      // Prefer the plain id, because an earlier Lyre knows only that id, and the plain and full
-      // versions number their pieces alike.
+      // Prefer the plain id, because interrupted fetches on the disk have that id, and the plain
+      // and full versions number their pieces alike.
       id: this.#version.plain?.id ?? this.id,
       at: this.#version.at,
       ...(isInPlace && rights.hasDevices && { name: this.name, proof: this.#version.signed }),

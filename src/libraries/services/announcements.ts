@@ -25,7 +25,7 @@ export interface Server {
   readonly services: readonly string[]
   /**
    * The method names of each service. A service is missing if the peer does not list its methods,
-   * as with older versions of Lyre.
+   * because it has more than 1,024.
    */
   readonly methods: Readonly<Record<string, readonly string[]>>
 }

@@ -1,5 +1,5 @@
 // The outputs of a node's log: its sessions with peers, a separate connection to each collector
-// that is not Lyre or is an older version, and the state folder.
+// that is not Lyre, and the state folder.
 // Spec: log.md 5, 7 and 8.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'

@@ -1,5 +1,5 @@
 // Receives the logs of nodes: over the sessions of a node with its peers, and at a SUB socket for
-// other implementations and older versions of Lyre. log-collector.ts orders the records.
+// other implementations. log-collector.ts orders the records.
 // Spec: log.md 6 and 7.
 
 import { NO_BYTES } from '../../../protocol/base/bytes.ts'

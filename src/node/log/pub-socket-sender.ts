@@ -1,4 +1,4 @@
-// Sends the log of a node to collectors that are not Lyre or are an older version, through a PUB
+// Sends the log of a node to collectors that are not Lyre, through a PUB
 // socket that connects to each of them. log-publisher.ts decides which records are kept and sent.
 // Spec: log.md 5.
 
@@ -151,13 +151,13 @@ export class PubSocketSender {
       if (state === 'connected') continue
       causes.set(
         endpoint,
-        `${lastError ?? 'it does not answer'}; let its firewall accept that port, or update its Lyre`,
+        `${lastError ?? 'it does not answer'}; let its firewall accept that port`,
       )
     }
     for (const endpoint of this.#publisher.unserved) {
       causes.set(
         endpoint,
-        `a node serves at most ${COLLECTORS_MAX} collectors of this kind; stop one, or update its Lyre`,
+        `a node serves at most ${COLLECTORS_MAX} collectors of this kind; stop one`,
       )
     }
     return causes

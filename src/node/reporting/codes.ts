@@ -414,7 +414,7 @@ interface Codes {
    */
   'log-gap': Code<'status', 'problem' | 'warning'>
   /**
-   * A collector of Zyre or an earlier Lyre gets no logs from this node. As an event: the node stops
+   * A collector of Zyre gets no logs from this node. As an event: the node stops
    * before its records have reached a collector.
    * @see docs/reference/logs.md#crash-logs
    */

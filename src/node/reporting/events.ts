@@ -19,8 +19,7 @@ export interface ValueEvent {
   /** How long ago the owner set the value. 0 if it is gone. */
   readonly ageMs: number
   /**
-   * The group for which the owner set the value. Missing if it is for all peers, or if an earlier
-   * Lyre has sent it.
+   * The group for which the owner set the value. Missing if it is for all peers.
    */
   readonly group?: string
   /** How long the value stays after its owner is gone. */

@@ -20,7 +20,7 @@ import { clockProblems } from './clock-skew.ts'
 export interface PeerStatus {
   readonly peer: Peer
   /**
-   * `pending`: its answer has not come yet. `unknown`: it is a Zyre node or an earlier Lyre, and
+   * `pending`: its answer has not come yet. `unknown`: it is a Zyre node, and
    * cannot answer.
    */
   readonly state: 'known' | 'pending' | 'unknown'

@@ -113,8 +113,8 @@ function Empty({ filter, page }: Shown): VNode {
   const howTo = (
     <>
       Start a node with <code>--log-level {level === 'debug' ? level : 'info'}</code>, or set{' '}
-      <code>lyre.logLevel</code> in its program. Zyre nodes and earlier Lyres send their logs only
-      to <code>lyre log</code>.
+      <code>lyre.logLevel</code> in its program. Zyre nodes send their logs only to{' '}
+      <code>lyre log</code>.
     </>
   )
   if (page.nodeCount === 0 && page.nodes.length === 0) return notice('No node logs', howTo)

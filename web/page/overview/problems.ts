@@ -203,7 +203,7 @@ function lineOf({
 
 /**
  * Problems of leader roles and feeds that the server detects itself. They are listed only for nodes
- * with an older Lyre, which cannot report them.
+ * whose status is unknown.
  */
 function seenTroubles(
   { nodes, statuses = [] }: ViewModel,

@@ -64,8 +64,8 @@ export class RemoteCalls {
 }
 
 function encodeArguments(args: readonly unknown[]): Body {
-  // Drop trailing undefined arguments, because a bridge of an older version would turn them into
-  // null.
+  // Drop trailing undefined arguments, because they say nothing, and plain JSON would turn them
+  // into null.
   const given = args.slice(0, args.findLastIndex((argument) => argument !== undefined) + 1)
   try {
     return encodeCall({ args: given, timeoutMs: CALL_MS.max })

@@ -66,7 +66,7 @@ export class DeployHistory {
       isTrusted(one) ? [] : { machine: one.peer.name, paths: one.value.data ?? [] },
     )
 
-    // Vote for a key. Machines with an earlier Lyre only offer and cannot change their series, so
+    // Vote for a key. Machines without `--atomic` only offer and cannot change their series, so
     // they get a full vote and others half.
     const votes = new Map<string, number>()
     for (const { key } of offered) votes.set(key, (votes.get(key) ?? 0) + 1)
@@ -86,7 +86,7 @@ export class DeployHistory {
     const [name, ...others] = [...new Set(machines.map(({ value }) => value.name))].sort()
     if (name === undefined) {
       throw new UsageError(
-        `no machine of ${group} says which versions it has: start lyre fetch --atomic there, or update its Lyre`,
+        `no machine of ${group} says which versions it has: start lyre fetch --atomic there`,
       )
     }
     if (others.length === 0) return name

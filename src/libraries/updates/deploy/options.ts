@@ -112,7 +112,7 @@ export interface RolloutMachine {
   /** Set if `reason` quotes the output of programs. */
   readonly reasonParts?: ReasonParts | undefined
   /**
-   * Whether it takes part in the staged rollout. With an earlier Lyre or without `--atomic`, it
+   * Whether it takes part in the staged rollout. Without `--atomic`, it
    * gets the version in the last stage.
    */
   readonly isStaged: boolean

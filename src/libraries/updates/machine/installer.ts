@@ -542,7 +542,10 @@ export class VersionInstaller {
     return { ...whole, reason: shorten(whole.reason, REASON_LENGTH_MAX) }
   }
 
-  /** An earlier Lyre does not mark its rollbacks, so the previous version counts too. */
+  /**
+   * A rollback that an earlier release has stored is not marked, so the previous version counts
+   * too.
+   */
   #direction(version: Version): { readonly isBack?: true } {
     const mark = version.release?.mark
     if (mark === undefined) return {}

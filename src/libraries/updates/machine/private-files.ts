@@ -34,8 +34,8 @@ export class PrivateFiles {
 
   /**
    * Gives an entry the mode that it gets on this machine.
-   * @param former the entry that it replaces. If that is private, so is this one, because an
-   * earlier Lyre and a clone of the project do not know it.
+   * @param former the entry that it replaces. If that is private, so is this one, because the facts
+   *   that an earlier release has stored, and those from a clone of the project, lack it.
    */
   withMode<Some extends Entry>(entry: Some, kind: 'file' | 'folder', former?: Ownership): Some {
     if (this.#gid === undefined) return entry

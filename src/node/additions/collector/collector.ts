@@ -1,5 +1,5 @@
 // A node that collects the logs of others, and emits them in time order. Its peers send them over
-// their existing sessions. Other implementations and older versions of Lyre connect to the endpoint
+// their existing sessions. Other implementations connect to the endpoint
 // in its header X-ZRELOG.
 // Spec: log.md 5.7, 6 and 7.
 
@@ -37,7 +37,7 @@ export interface CollectorOptions {
   /** The least severe level to collect: `error`, `warning`, `info` or `debug`. Default: `info`. */
   readonly level?: LogLevel | undefined
   /**
-   * Where Zyre nodes and earlier Lyres connect, `tcp://ADDRESS:PORT`: an IPv4 address of this
+   * Where Zyre nodes connect, `tcp://ADDRESS:PORT`: an IPv4 address of this
    * machine or `*` for all, and a port or `*` for any free one. Nodes that do not run Lyre need an
    * address. Default: `tcp://*:*`, or a loopback address if the node uses only loopback.
    */

@@ -213,7 +213,6 @@ t.test('if no node sends logs, log says how to change that', async (t) => {
   simulation.schedule(20_000, () => strict.process.kill('SIGINT'))
   const { text: known } = await ended(strict)
   t.match(known, 'Logging is on at bob, but no record of level error or above has come')
-  t.match(known, 'at most four collectors; other collectors here: 1')
 })
 
 t.test('a failure to save is reported, and collecting continues', async (t) => {
