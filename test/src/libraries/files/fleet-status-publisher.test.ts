@@ -118,11 +118,11 @@ t.test('a machine on trial is not done, although it has all pieces', async (t) =
 
 t.test('a peer without a status is judged by its pieces', async (t) => {
   const { simulation, ada, bob, key, reach, shared } = await createPair()
-  const { whole: _, ...plain } = ada.ownValues()[0].value
+  const offer = { ...ada.ownValues()[0].value, source: false }
   bob.join('G')
-  bob.set(key, { ...plain, source: false, held: 0 })
+  bob.set(key, { ...offer, held: 0, whole: { ...offer.whole, held: 0 } })
   await reach('fetching')
-  bob.set(key, { ...plain, source: false })
+  bob.set(key, offer)
   await reach('done')
   t.equal(shared.fleet[0].version, shared.id)
   await simulation.stop()
