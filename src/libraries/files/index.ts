@@ -54,7 +54,7 @@ import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 
 export type { ReasonParts } from '../../../protocol/base/trial-failure.ts'
 export type { Ancestry, VersionMetadata } from '../../../protocol/files/ancestry.ts'
-export type { LeftOutEntry } from '../../../protocol/files/files.ts'
+export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
 export type { AsideSummary, MachineState } from '../../../protocol/files/machine-status.ts'
 export type { Stage } from '../../../protocol/files/releases.ts'
