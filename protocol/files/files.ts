@@ -67,9 +67,7 @@ export type OfferId = string
 /** The id that all versions of one offer share: 32 lower-case hexadecimal digits. */
 export type SeriesId = string
 
-/**
- * What an entry has besides its name and content. A plain manifest has neither field.
- */
+/** What an entry has besides its name and content. A plain manifest has neither field. */
 export interface Attributes {
   /** The permissions, at most 0o777. Windows publishes none. */
   readonly mode?: number
@@ -123,9 +121,7 @@ export interface Manifest {
 
 type Content = Pick<Manifest, 'files' | 'hashes'>
 
-/**
- * The files of a version that every system can write. Their pieces are the first ones.
- */
+/** The files of a version that every system can write. Their pieces are the first ones. */
 export interface PlainVersion {
   readonly id: OfferId
   readonly files: number

@@ -8,9 +8,7 @@ import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files
 import { isData, isDeployId, readReason, readStage, type Stage } from './releases.ts'
 import { type Proof, readProof } from './signatures.ts'
 
-/**
- * A machine's key. It starts like an offer key, so all nodes that use files receive the value.
- */
+/** A machine's key. It starts like an offer key, so all nodes that use files receive the value. */
 const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
 const PACKAGES_KEY = /^lyre\/files\/packages-[\da-f]{8}\/(.+)$/s
 const SERIES = /^[\da-f]{32}$/

@@ -75,8 +75,8 @@ export function isListedCall(calls: readonly string[], service: string, method: 
 }
 
 /**
- * The listed methods of a node by service. A node with more than 1,024 methods lists none;
- * then `calls` names them.
+ * The listed methods of a node by service. A node with more than 1,024 methods lists none; then
+ * `calls` names them.
  */
 export function listedMethods(
   calls: readonly string[],

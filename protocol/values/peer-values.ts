@@ -31,9 +31,7 @@ export interface PeerValue<Value = unknown> {
   readonly ageMs: number
   /** Whether the owner is gone, and the value is only there because of its `keepMs`. */
   readonly isOld: boolean
-  /**
-   * The group for which the owner set it. Missing if it is for all peers.
-   */
+  /** The group for which the owner set it. Missing if it is for all peers. */
   readonly group?: string
   /** How long it stays after the owner is gone. */
   readonly keepMs: number

@@ -213,9 +213,7 @@ export interface ScenarioVerdict {
   readonly timers?: readonly TimerResult[]
   /** What the programs have got done, and what not. */
   readonly work?: RunWork
-  /**
-   * What has run in the thread so far. Missing outside of sweeps.
-   */
+  /** What has run in the thread so far. Missing outside of sweeps. */
   readonly functions?: FunctionCoverage | 'no inspector'
   /** Missing if all programs are functions. */
   readonly hasFiles?: true

@@ -183,8 +183,7 @@ function doubtsOf(
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
 
-  // Also compare peer counts, because member lists do not apply
-  // to nodes behind a gateway.
+  // Also compare peer counts, because member lists do not apply to nodes behind a gateway.
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
   const moreCount = widest.peerCount + 1 - all.length
   if (moreCount > unmet.length + explained.length) {

@@ -17,9 +17,7 @@ import { knownValues, type Lyre, type ResettableTimer, type Scope } from '../kit
 import { type FilesHub, filesOf } from './hub.ts'
 import type { Holding } from './served-version.ts'
 
-/**
- * How long to wait for a clone with a later version to change its series.
- */
+/** How long to wait for a clone with a later version to change its series. */
 const CLONE_WAIT_MS = 3_000
 /** The subfolder of the state folder in which a changed series is saved. */
 const FOLDER = 'lyre-files'

@@ -1,5 +1,5 @@
-// Sends the log of a node to collectors that are not Lyre, through a PUB
-// socket that connects to each of them. log-publisher.ts decides which records are kept and sent.
+// Sends the log of a node to collectors that are not Lyre, through a PUB socket that connects to
+// each of them. log-publisher.ts decides which records are kept and sent.
 // Spec: log.md 5.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'

@@ -18,9 +18,7 @@ export interface ValueEvent {
   readonly previous: unknown
   /** How long ago the owner set the value. 0 if it is gone. */
   readonly ageMs: number
-  /**
-   * The group for which the owner set the value. Missing if it is for all peers.
-   */
+  /** The group for which the owner set the value. Missing if it is for all peers. */
   readonly group?: string
   /** How long the value stays after its owner is gone. */
   readonly keepMs: number

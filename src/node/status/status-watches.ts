@@ -19,10 +19,7 @@ import { clockProblems } from './clock-skew.ts'
 /** The status that a peer has reported. */
 export interface PeerStatus {
   readonly peer: Peer
-  /**
-   * `pending`: its answer has not come yet. `unknown`: it is a Zyre node, and
-   * cannot answer.
-   */
+  /** `pending`: its answer has not come yet. `unknown`: it is a Zyre node, and cannot answer. */
   readonly state: 'known' | 'pending' | 'unknown'
   /** The time since its start(). Null unless it is `known`. */
   readonly uptimeMs: number | null

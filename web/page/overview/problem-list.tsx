@@ -25,7 +25,7 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
         <Icon name={kind === 'good' ? 'good' : kind === 'open' ? 'events' : 'alert'} />
         <h2>{heading}</h2>
         {unknownCount > 0 && (
-          <small>{counted(unknownCount, 'node')} with Zyre cannot report problems</small>
+          <small>{counted(unknownCount, 'Zyre node')} cannot report problems</small>
         )}
       </div>
       {troubles.length > 0 && (

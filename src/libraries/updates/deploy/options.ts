@@ -112,8 +112,8 @@ export interface RolloutMachine {
   /** Set if `reason` quotes the output of programs. */
   readonly reasonParts?: ReasonParts | undefined
   /**
-   * Whether it takes part in the staged rollout. Without `--atomic`, it
-   * gets the version in the last stage.
+   * Whether it takes part in the staged rollout. Without `--atomic`, it gets the version in the
+   * last stage.
    */
   readonly isStaged: boolean
   /** Whether it has a `check`. Without one, a version has no probation there. */

@@ -1,6 +1,5 @@
 // A node that collects the logs of others, and emits them in time order. Its peers send them over
-// their existing sessions. Other implementations connect to the endpoint
-// in its header X-ZRELOG.
+// their existing sessions. Other implementations connect to the endpoint in its header X-ZRELOG.
 // Spec: log.md 5.7, 6 and 7.
 
 import { EventEmitter } from 'eventemitter3'
@@ -37,9 +36,9 @@ export interface CollectorOptions {
   /** The least severe level to collect: `error`, `warning`, `info` or `debug`. Default: `info`. */
   readonly level?: LogLevel | undefined
   /**
-   * Where Zyre nodes connect, `tcp://ADDRESS:PORT`: an IPv4 address of this
-   * machine or `*` for all, and a port or `*` for any free one. Nodes that do not run Lyre need an
-   * address. Default: `tcp://*:*`, or a loopback address if the node uses only loopback.
+   * Where Zyre nodes connect, `tcp://ADDRESS:PORT`: an IPv4 address of this machine or `*` for all,
+   * and a port or `*` for any free one. Nodes that do not run Lyre need an address. Default:
+   * `tcp://*:*`, or a loopback address if the node uses only loopback.
    */
   readonly listen?: string | undefined
   /**
