@@ -1,33 +1,35 @@
 // Creates nodes on this machine. Separate from index.ts, so that a bundler can omit the other
 // exports if a program needs only a node.
 
-import { captureSite } from './base/call-site.ts'
 import { hideOwnSecrets } from './base/secret-redaction.ts'
 import { noteSignal } from './base/signalled-stop.ts'
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
-import { hasUserKey, userKeyFile, userVariables } from './host/system/user-key-path.ts'
-import { hasKey, warnOfIgnoredKey } from './node/additions/ignored-key.ts'
+import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
 import { Lyre } from './node/lyre.ts'
 import { withDevNetwork } from './node/options/dev-network.ts'
 import { withVariables } from './node/options/environment-options.ts'
+import { type KeyPlaces, readUserKey, withMachineKey } from './node/options/machine-key.ts'
 import type { LyreOptions } from './node/options/options.ts'
 import { listenerOf } from './node/reporting/library-listeners.ts'
 import { readKeyFile } from './node/security/key-file.ts'
 import type { NetworkKey } from './node/security/network-key.ts'
 import { usageWarningsOf } from './node/usage-warnings/usage-warnings.ts'
 
+/** Where this process finds the key of its machine. */
+export const KEY_PLACES: KeyPlaces = { host: systemHost, variables: userVariables, userKeyFile }
+
 /**
- * Creates a node. It does nothing on the network until you call start().
- * @throws UsageError if an option is wrong.
+ * Creates a node. It does nothing on the network until you call start(). Without the option
+ * `networkKey`, it uses the key of `LYRE_KEY_FILE` or `lyre secure`, unless its options keep it on
+ * loopback.
+ * @throws UsageError if an option is wrong, or if its state folder has run sealed and there is no
+ *   key.
  */
 export function createLyre(options: LyreOptions = {}): Lyre {
   hideOwnSecrets(userVariables)
-  const lyre = new Lyre(withDevNetwork(options, userVariables), systemHost)
-  if (options.networkKey === undefined) {
-    warnOfIgnoredKey(lyre, captureSite(createLyre), () => hasKey(userVariables, hasUserKey))
-  }
-  return lyre
+  const sealed = withMachineKey(options, KEY_PLACES)
+  return new Lyre(withDevNetwork(sealed, userVariables), systemHost)
 }
 
 /**
@@ -35,7 +37,8 @@ export function createLyre(options: LyreOptions = {}): Lyre {
  * does:
  * - Variables such as `LYRE_NAME`, `LYRE_INTERFACE`, `LYRE_PORT`, `LYRE_STATE` and `LYRE_KEY_FILE`
  *   replace the options.
- * - If no variable or option gives a key, it uses the key saved by `lyre secure`, if any. With
+ * - If no variable or option gives a key, it uses the key saved by `lyre secure`, if any, also
+ *   on loopback. With
  *   `LYRE_OPEN=1`, only the option gives a key.
  * - It prints warnings to standard error, unless the program has a handler for `warning`.
  * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the
@@ -46,11 +49,7 @@ export function createLyre(options: LyreOptions = {}): Lyre {
  * @throws UsageError if an option or a variable is wrong; the errors of start().
  */
 export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
-  const userKey = () => {
-    const file = userKeyFile()
-    return file === undefined ? undefined : readNetworkKey(file)
-  }
-  const lyre = createLyre(withVariables(options, userVariables, userKey))
+  const lyre = createLyre(withVariables(options, userVariables, () => readUserKey(KEY_PLACES)))
 
   const mistakes = usageWarningsOf(lyre)
   mistakes.label = lyre.name

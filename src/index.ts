@@ -6,7 +6,7 @@
 
 import type { LogFields, LogLevel } from '../protocol/log/log.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from './base/unknown-options.ts'
-import { createLyre } from './create.ts'
+import { createLyre, KEY_PLACES } from './create.ts'
 import { UsageError } from './errors.ts'
 import type { Disk } from './host/host.ts'
 import { systemHost } from './host/system/index.ts'
@@ -28,6 +28,8 @@ import {
 import { type LogStream, logSink } from './node/log/stream.ts'
 import { Lyre } from './node/lyre.ts'
 import { readVariable } from './node/options/flag-options.ts'
+import { withMachineKey } from './node/options/machine-key.ts'
+import type { LyreOptions } from './node/options/options.ts'
 import { findKey, locationOf, writeKeyFile } from './node/security/key-file.ts'
 import {
   copyOfKey,
@@ -237,11 +239,13 @@ export async function replaceNetworkKey(
 }
 
 /**
- * Creates a collector, which receives the logs of other nodes once you call start().
+ * Creates a collector, which receives the logs of other nodes once you call start(). It finds the
+ * key as createLyre() does.
  * @throws UsageError if an option is wrong.
  */
 export function createCollector(options: CollectorOptions = {}): Collector {
-  return new Collector(options, systemHost, createLyre)
+  const withKey = (node: LyreOptions) => withMachineKey(node, KEY_PLACES, options.listen)
+  return new Collector(options, systemHost, createLyre, withKey)
 }
 
 /**

@@ -37,6 +37,8 @@ const ROWS = Object.entries(TEXT_OPTIONS) as [keyof TextSettings, TextOption][]
 export function nodeOptions(settings: NodeSettings): LyreOptions {
   const { header } = settings
   let options: LyreOptions = header === undefined ? {} : { headers: Object.fromEntries(header) }
+  // A key in the settings replaces this.
+  if (settings.open) options = { ...options, networkKey: false }
   for (const [key, row] of ROWS) {
     if (settings[key] !== undefined) options = withOption(options, row, settings[key])
   }

@@ -37,7 +37,7 @@ export function sealingAdvice(key: string, io: ProcessIo): string {
   const named = readVariable(variables, 'LYRE_KEY_FILE')
   const advice =
     key === (named ?? userKeyFile(variables))
-      ? 'Programs with startLyre() use this key, too. Others stay open until you give it to them'
+      ? 'Your programs find this key when they start. To make one fail without it, write'
       : 'Your own programs stay open until you give them the key'
   return `${advice}:\n  ${sealingCall(key, io)}`
 }

@@ -135,8 +135,6 @@ export class NodeAssembly
    */
   readonly volatile: VolatileFolders | undefined
   readonly device: DeviceNode | undefined
-  /** Runs after each start. A listener of a library would slow down each message. */
-  checkStart: (() => void) | undefined
   /** Undefined with the option `want`, and once the program has read a value. */
   #unreadValues: UnreadValues | undefined
 
@@ -199,7 +197,8 @@ export class NodeAssembly
     const { state: path, keepUuid, remember } = settings
     if (path !== undefined) {
       const fresh = { id: drawUuid(), uuid: drawn }
-      this.identity = new StateFolder(host.storage, { path, remember, keepUuid, fresh })
+      const isSealed = settings.networkKey !== undefined
+      this.identity = new StateFolder(host.storage, { path, remember, keepUuid, isSealed, fresh })
     }
     const { identity, problems } = this
     const membership = membershipOf(host, settings, identity)
@@ -397,10 +396,7 @@ export class NodeAssembly
       logExchange,
       clock: this.#lyre.clock,
       emit: (event) => events.dispatch(event),
-      started: () => {
-        this.checkStart?.()
-        events.emitToHandlers({ type: 'start' })
-      },
+      started: () => events.emitToHandlers({ type: 'start' }),
       checked: () => {
         this.heardEvents.poll()
         this.earlyShouts.poll()

@@ -1,5 +1,5 @@
 // Finds the programs in the folder of an application, and those among them that other machines
-// would not see, or that would run unencrypted.
+// would not see.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, sep } from 'node:path'
@@ -7,9 +7,7 @@ import { findPackageJson } from './package-json.ts'
 
 const ENDINGS = ['.mjs', '.js', '.cjs']
 const SCRIPT = /\.[cm]?js$/
-const CREATES_NODE = /\bcreateLyre\(/
 const STARTS_NODE = /\bstartLyre\(/
-const KEY_OPTION = /\b(networkKey|deviceKey)\b/
 const LINE_COMMENT = /(?:^|\s)\/\/.*/g
 const LOOPBACK_OPTION = /\binterface: *['"]127\.0\.0\.1['"]/
 
@@ -51,18 +49,6 @@ export function filesOnLoopback(folder: string, files: readonly string[]): strin
 /** The files that start a node themselves, and not in a module that they import. */
 export function filesWithNode(folder: string, files: readonly string[]): string[] {
   return filesWhere(folder, files, (code) => STARTS_NODE.test(code))
-}
-
-/**
- * Warns of each file that would ignore the key of its machine, because only startLyre() looks for
- * one.
- */
-export function keylessWarnings(folder: string, files: readonly string[]): string[] {
-  const isKeyless = (code: string): boolean => CREATES_NODE.test(code) && !KEY_OPTION.test(code)
-  return filesWhere(folder, files, isKeyless).map(
-    (file) =>
-      `${file} calls createLyre() without a key, so it runs unencrypted, and machines without the key can reach it: use startLyre(), which finds the key`,
-  )
 }
 
 function filesWhere(

@@ -18,12 +18,7 @@ import {
   type Rollout,
   RolloutError,
 } from '../../../src/libraries/files/index.ts'
-import {
-  filesOnLoopback,
-  findMain,
-  guessPrograms,
-  keylessWarnings,
-} from '../../../src/project/app-programs.ts'
+import { filesOnLoopback, findMain, guessPrograms } from '../../../src/project/app-programs.ts'
 import type { Project } from '../../../src/project/model.ts'
 import { DEFAULT_GROUP } from '../../../src/project/setting-parsers.ts'
 import { PUBLISHER_HEADERS } from '../../../src/visitors/visitor-headers.ts'
@@ -374,7 +369,6 @@ async function projectWarnings(
     project?.programs.flatMap(({ kind, command }) => (kind === 'run' ? command.slice(0, 1) : [])) ??
     guessPrograms(folder)
   return [
-    ...keylessWarnings(folder, programs),
     ...filesOnLoopback(folder, programs).map(
       (file) =>
         `${file} has interface: '127.0.0.1', so other machines will not see it unless LYRE_INTERFACE is set: remove that option`,

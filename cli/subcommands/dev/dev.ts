@@ -75,7 +75,7 @@ function claimFolder(project: Project): () => void {
   mkdirSync(folder, { recursive: true })
   writeFileSync(join(folder, '..', '.gitignore'), '*\n')
   try {
-    return createLyre().host.storage.folder(folder).claim()
+    return createLyre({ networkKey: false }).host.storage.folder(folder).claim()
   } catch (error) {
     if (!(error instanceof UsageError) || error.cause !== undefined) throw error
     throw new UsageError(`lyre dev already runs ${project.name}: end it, or reach it with --dev`)

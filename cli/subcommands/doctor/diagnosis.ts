@@ -108,7 +108,7 @@ function ofKey({ sealing }: Examined): Diagnosis[] {
       code: 'network-sealed',
       severity: 'note',
       seen: 'this command uses the key of a sealed network',
-      why: 'programs with createLyre() stay open until you give them the key',
+      why: 'programs run open if they do not find this key, or have started before it was saved',
       remedy: sealing,
     },
   ]

@@ -5,12 +5,7 @@ import { join } from 'node:path'
 import type { VersionEntry } from '../../libraries/files/index.ts'
 import { planNative } from '../../libraries/updates/deploy/native-plan.ts'
 import { listContents } from '../../libraries/updates/deploy/version-listing.ts'
-import {
-  filesOnLoopback,
-  filesWithNode,
-  findMain,
-  keylessWarnings,
-} from '../../project/app-programs.ts'
+import { filesOnLoopback, filesWithNode, findMain } from '../../project/app-programs.ts'
 import { filesOf, merge } from '../../project/installed-settings.ts'
 import { APPS } from '../../project/machine-paths.ts'
 import { findPackageJson } from '../../project/package-json.ts'
@@ -122,7 +117,6 @@ function readProgramText(folder: string, file: string): ProgramText {
     startsNode: filesWithNode(folder, [file]).length > 0,
     isOnLoopback: filesOnLoopback(folder, [file]).length > 0,
     typeScript: typeScriptNeedOf(folder, file),
-    warnings: keylessWarnings(folder, [file]),
   }
 }
 

@@ -61,7 +61,6 @@ export function planCode(
     ...mainWarnings(folder, source.main, programFactsOf(settings)),
     ...checkLyreTravels(version.filesWithoutLyre, files),
     ...doubts,
-    ...files.flatMap((file) => texts.get(file)?.warnings ?? []),
   ]
 
   const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))

@@ -85,7 +85,6 @@ export interface ProgramText {
   readonly startsNode: boolean
   readonly isOnLoopback: boolean
   readonly typeScript: TypeScriptNeed | undefined
-  readonly warnings: readonly string[]
 }
 
 /** The group in which a machine gets its updates. */

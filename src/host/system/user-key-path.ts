@@ -1,6 +1,5 @@
 // Where the user of this process keeps the key of a sealed network.
 
-import { existsSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 
@@ -20,17 +19,6 @@ export function userKeyFile(variables: Variables = userVariables): string | unde
   const home = HOME || (variables === userVariables ? homeOfAccount() : undefined)
   const folder = XDG_CONFIG_HOME || APPDATA || (home && join(home, '.config'))
   return folder ? join(folder, 'lyre', 'network.key') : undefined
-}
-
-/** Whether `lyre secure` has saved a key for the user of this process. */
-export function hasUserKey(): boolean {
-  const file = userKeyFile()
-  try {
-    return file !== undefined && existsSync(file)
-  } catch {
-    // The permissions of Node.js or Deno may forbid the look.
-    return false
-  }
 }
 
 /** Services often start without `HOME`. Users of containers may have no account. */

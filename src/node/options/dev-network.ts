@@ -16,8 +16,8 @@ export function withDevNetwork(given: LyreOptions, variables: Environment): Lyre
     interface: '127.0.0.1',
     beacon: true,
     beaconPort,
-    // A node without a key would be locked out on its machine, and that should show here too.
-    networkKey: options.networkKey && networkKey,
+    // A node that chooses an open network is locked out on its machine, so it is here too.
+    networkKey: options.networkKey !== false && networkKey,
     deviceKey: undefined,
     mailboxPort: undefined,
     advertise: undefined,

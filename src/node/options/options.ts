@@ -55,7 +55,8 @@ export interface LyreOptions {
    * The key of a sealed network: `savedNetworkKey()` for that of `lyre secure`, the path or the
    * text of a key file, or what pairWith() returned. The node then encrypts everything, and talks
    * only with nodes that have the same key. `false` chooses an open network, even if this computer
-   * has a saved key. Default: an open network, which anybody can read.
+   * has a saved key. Default: the key of `LYRE_KEY_FILE` or `lyre secure`, which createLyre() skips
+   * for a node that stays on loopback. Without a key, the network is open, and anybody can read it.
    */
   readonly networkKey?: string | NetworkKey | false | undefined
   /**

@@ -499,11 +499,6 @@ interface Codes {
    */
   'queue-long': Code<'event'>
   /**
-   * A node of `createLyre()` runs unencrypted, although its computer has a key.
-   * @see docs/reference/api.md#traps
-   */
-  'key-ignored': Code<'event'>
-  /**
    * A message right after the start has reached nobody, or only a command such as `lyre web`.
    * @see docs/reference/api.md#traps
    */

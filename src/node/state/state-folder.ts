@@ -17,6 +17,7 @@ import type { Folder, Storage } from '../../host/host.ts'
 import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { Loss, Problems } from '../reporting/problems.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
+import { STARTS_FILE } from '../security/sealed-mark.ts'
 import type { RememberedPeer, StateDiagnostics } from '../status/diagnostics.ts'
 import type { SavedExpected } from '../status/expected-peers.ts'
 import { ofState } from '../status/findings.ts'
@@ -24,7 +25,6 @@ import type { Expected } from '../status/missing-peers.ts'
 import type { SavedLosses } from '../status/status.ts'
 
 const IDENTITY = 'lyre-identity.json'
-const STARTS = 'lyre-starts.json'
 const PEERS = 'lyre-peers.json'
 const FORMER_KEY = 'lyre-former-key.json'
 const LOSSES = 'lyre-losses.json'
@@ -64,6 +64,7 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
    */
   readonly epoch: number | undefined
   readonly #path: string
+  readonly #isSealed: boolean
   readonly #folder: Folder
   readonly #storage: Storage
   readonly #problems: string[] = []
@@ -105,23 +106,25 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
       readonly path: string
       readonly remember: boolean
       readonly keepUuid?: boolean
+      readonly isSealed?: boolean
       readonly fresh: { readonly id: string; readonly uuid: Uuid }
     },
   ) {
     this.#storage = storage
     this.#path = options.path
+    this.#isSealed = options.isSealed === true
     this.#folder = storage.folder(options.path)
 
     const { id, uuid } = this.#findIdentity(options.fresh)
     this.id = id
     this.uuid = uuid
 
-    this.#savedCount = this.#readOptional(STARTS, asCount) ?? 0
+    this.#savedCount = this.#readOptional(STARTS_FILE, asCount) ?? 0
     this.#incarnation = this.#savedCount
     if (options.keepUuid)
       this.epoch = Math.max(
         Math.floor(storage.date()),
-        (this.#readOptional(STARTS, asEpoch) ?? -1) + 1,
+        (this.#readOptional(STARTS_FILE, asEpoch) ?? -1) + 1,
       )
 
     if (options.remember) {
@@ -211,7 +214,7 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
   }
 
   /**
-   * Claims the folder and counts the start.
+   * Claims the folder, counts the start, and notes whether it is sealed.
    * @throws UsageError if another node uses the folder.
    */
   prepare(): void {
@@ -226,9 +229,10 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
     this.#checkAt = -NEVER
     // Reread the count, because another node may have used the folder meanwhile. Count only saved
     // starts, or the next process would seem to be older than this one (harmony.md 9.1).
-    const count = Math.max(this.#readOptional(STARTS, asCount) ?? 0, this.#savedCount) + 1
+    const count = Math.max(this.#readOptional(STARTS_FILE, asCount) ?? 0, this.#savedCount) + 1
     this.#incarnation = count
-    if (this.#save(STARTS, fileOf('starts', { count, epoch: this.epoch }))) this.#savedCount = count
+    const starts = { count, epoch: this.epoch, ...(this.#isSealed && { isSealed: true }) }
+    if (this.#save(STARTS_FILE, fileOf('starts', starts))) this.#savedCount = count
   }
 
   /**
@@ -455,7 +459,8 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
         this.#folder.write(IDENTITY, fileOf('identity', { id: this.id, uuid: this.uuid }))
         this.#unsaved = undefined
       }
-      if ((this.#read(STARTS, asCount) ?? 0) >= this.#incarnation) this.#unwritten.delete(STARTS)
+      if ((this.#read(STARTS_FILE, asCount) ?? 0) >= this.#incarnation)
+        this.#unwritten.delete(STARTS_FILE)
     } catch (error) {
       // Report the failure again, because its cause has changed.
       if (isTaken(error)) this.#failure = undefined

@@ -13,7 +13,6 @@ const USAGE_WARNING_CODES = [
   'values-unread',
   'events-missed',
   'queue-long',
-  'key-ignored',
   'shout-early',
   'work-unsent',
   'level-unknown',

@@ -115,9 +115,15 @@ export class Collector extends EventEmitter<CollectorEvents> {
 
   /**
    * @param createLyre creates the collector's node, whose header names the endpoint.
+   * @param withKey adds the key of the machine, which the node and `listen` have to share.
    * @throws UsageError if an option is wrong.
    */
-  constructor(options: CollectorOptions, host: Host, createLyre: (options: LyreOptions) => Lyre) {
+  constructor(
+    options: CollectorOptions,
+    host: Host,
+    createLyre: (options: LyreOptions) => Lyre,
+    withKey = (node: LyreOptions): LyreOptions => node,
+  ) {
     super()
     const { level = 'info', listen, holdMs = HOLD_MS, connectionsMax = 1_024, node = {} } = options
     refuseUnknownOptions('a collector', options, OPTIONS)
@@ -133,7 +139,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     if (own !== undefined)
       throw new UsageError(`remove ${own} from node.headers: the collector sets it`)
     resolveOptions(node)
-    this.#node = copyNodeOptions(node)
+    this.#node = copyNodeOptions(withKey(node))
   }
 
   /** The collector's own node, a new one after each start(). Undefined unless started. */
@@ -249,7 +255,8 @@ export class Collector extends EventEmitter<CollectorEvents> {
     const headers = { ...this.#node.headers, [LOG_HEADER]: endpoint, [LOG_CHANNEL_HEADER]: '1' }
 
     try {
-      const lyre = this.#createLyre({ ...this.#node, headers, networkKey: membership.lendKey() })
+      const networkKey = membership.lendKey() ?? false
+      const lyre = this.#createLyre({ ...this.#node, headers, networkKey })
       this.#session = { lyre, receiver, timer }
       receiver.attach(LogChannel.of(lyre) as LogChannel, { keeps: this.#keeps })
       lyre.beforeStop(() => receiver.finish())

@@ -124,17 +124,6 @@ t.test('a machine is refused with the cause', async (t) => {
   writeFileSync(`${folder}/main.js`, "startLyre({\n  // interface: '127.0.0.1',\n})")
   await plan({})
   t.same(warnings, [])
-
-  writeFileSync(`${folder}/main.js`, 'createLyre({ networkKey: savedNetworkKey() })')
-  await plan({})
-  t.same(warnings, [])
-
-  writeFileSync(`${folder}/main.js`, "createLyre({ name: 'door' })")
-  await plan({})
-  t.match(
-    warnings,
-    wholeList([/main.js calls createLyre\(\) without a key, so it runs unencrypted/]),
-  )
 })
 
 t.test('a program with a new name is told where its state is', async (t) => {

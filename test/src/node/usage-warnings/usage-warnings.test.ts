@@ -2,10 +2,8 @@
 
 import { EventEmitter, on, once } from 'node:events'
 import t from 'tap'
-import { captureSite } from '../../../../src/base/call-site.ts'
 import { openFeed } from '../../../../src/libraries/feeds/index.ts'
 import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
-import { hasKey, warnOfIgnoredKey } from '../../../../src/node/additions/ignored-key.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
@@ -159,30 +157,6 @@ for (const [name, act, expected] of [
     t.strictSame(codes, expected)
   })
 }
-
-t.test('an ignored key is printed without a listener, but not on loopback', async (t) => {
-  const printed = t.capture(console, 'warn', () => {}).args
-  const { simulation } = await startNodes(t)
-  for (const [options, count] of [
-    [{ interface: '127.0.0.1' }, 0],
-    [{}, 1],
-  ]) {
-    const lyre = simulation.createLyre(options)
-    warnOfIgnoredKey(lyre, captureSite(), () => true)
-    await lyre.start()
-    t.equal(
-      printed().filter(([line]) => /savedNetworkKey.*usage-warnings\.test/.test(line)).length,
-      count,
-    )
-  }
-})
-
-t.test('a computer has a key if it is saved or named, unless LYRE_OPEN is set', async (t) => {
-  t.ok(hasKey({}, () => true))
-  t.ok(hasKey({ LYRE_KEY_FILE: 'key' }, () => false))
-  t.notOk(hasKey({}, () => false))
-  t.notOk(hasKey({ LYRE_OPEN: '1' }, () => true))
-})
 
 t.test('only a program itself is warned that a node emits no error', async (t) => {
   const { simulation, lyre, codes } = await begin(t, { networkKey: false })
