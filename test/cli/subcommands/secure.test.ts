@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { NetworkKey } from '../../../src/index.ts'
-import { lyre, network } from '../../support/command.ts'
+import { callCommand, lyre, network } from '../../support/command.ts'
 import { newFolder } from '../../support/folders.ts'
 import { createNode, freePort } from '../../support/nodes.ts'
 import { assertPrivate, NEEDS_LINKS } from '../../support/platform.ts'
@@ -17,18 +17,53 @@ function homeOf(t: Pick<Test, 'teardown'>) {
 
 t.test('secure makes a key once, and rotate replaces it', async (t) => {
   const { variables, file } = homeOf(t)
-  t.match(await lyre(['secure'], { variables }), { code: 0, text: `Its key is in ${file}.` })
+  t.match(await lyre(['secure'], { variables }), { code: 0, text: `now, in ${file}.` })
   assertPrivate(t, file)
   const first = readFileSync(file, 'utf8')
-  t.match(await lyre(['secure'], { variables }), { code: 0, text: 'sealed already' })
+  t.match(await lyre(['secure'], { variables }), { code: 0, text: 'a key already' })
   t.equal(readFileSync(file, 'utf8'), first)
-  t.match(await lyre(['secure', 'rotate'], { variables }), { code: 0, text: 'for 7 days' })
+  t.match(await lyre(['secure', 'rotate', '--grace', '2d'], { variables }), {
+    code: 0,
+    text: 'for 2d',
+  })
   const second = NetworkKey.parse(readFileSync(file, 'utf8'))
   t.not(second.publicKey, NetworkKey.parse(first).publicKey)
   t.match(second.format(), NetworkKey.parse(first).publicKey, 'the old key stays valid')
   const rotated = await lyre(['secure', 'rotate', '--now', '--json'], { variables })
   t.match(JSON.parse(rotated.text), { reply: 'rotate', file, formerDays: 0 })
   t.notMatch(readFileSync(file, 'utf8'), 'former', 'nothing is left of the old keys')
+})
+
+t.test('secure says that running programs stay open', async (t) => {
+  const { text } = await lyre(['secure'], homeOf(t))
+  t.match(text, 'stay open until you restart them')
+  t.notMatch(text, 'is sealed')
+})
+
+t.test('without a terminal, rotate needs one flag, and keeps the key until then', async (t) => {
+  const { variables, file } = homeOf(t)
+  await lyre(['secure'], { variables })
+  const before = readFileSync(file, 'utf8')
+  for (const [flags, errors] of [
+    [[], /--now.*--grace 7d/],
+    [['--now', '--grace', '1d'], /cannot be used with/],
+    [['--grace', '8d'], /at most 7d/],
+    [['--grace', '7'], /A duration is/],
+  ]) {
+    t.match(await lyre(['secure', 'rotate', ...flags], { variables }), { code: 2, errors })
+  }
+  t.equal(readFileSync(file, 'utf8'), before)
+})
+
+t.test('on a terminal, rotate keeps the old key only if no machine was lost', async (t) => {
+  const { variables, file } = homeOf(t)
+  await lyre(['secure'], { variables })
+  for (const answer of ['y', 'n']) {
+    const command = callCommand(t, ['secure', 'rotate'], { variables, isTyped: true })
+    command.type(answer)
+    t.equal(await command.exited, 0)
+    t.equal(readFileSync(file, 'utf8').includes('former'), answer === 'n')
+  }
 })
 
 t.test('rotate needs a key, and secure a place for it', async (t) => {
