@@ -263,8 +263,11 @@ export interface Channels {
  * files, and only when they are created or started.
  */
 export interface Storage {
-  /** A folder, which need not exist yet. `~` at the beginning of its path is the home folder. */
-  folder(path: string): Folder
+  /**
+   * A folder, which need not exist yet. `~` at the beginning of its path is the home folder.
+   * @param mode the permissions with which claim() creates it. Default: those of the umask.
+   */
+  folder(path: string, mode?: number): Folder
   /** Milliseconds since 1970. The clock of the machine may be wrong and be set back. */
   date(): number
 }

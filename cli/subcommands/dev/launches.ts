@@ -73,7 +73,7 @@ export function prepareLaunches(
       const variables = deviceVariables(project, machine.name, io.variables, own)
       const { NODE_OPTIONS = '', ...env } =
         program.kind === 'lyre' ? withEnvFileHidden(project, variables) : variables
-      mkdirSync(description.home, { recursive: true })
+      mkdirSync(description.home, { recursive: true, mode: 0o750 })
       launches.push({
         name,
         args: argumentsOf(project, description, io.file),

@@ -92,12 +92,12 @@ export function checkWritten(count: number): number {
 }
 
 /** Creates a folder and its parents, and syncs their names. */
-export function makeFolder(fs: FileSystem, path: string): void {
+export function makeFolder(fs: FileSystem, path: string, mode = 0o777): void {
   if (exists(fs, path)) return
   const parent = fs.path.dirname(path)
   if (parent !== path) makeFolder(fs, parent)
   try {
-    fs.call('mkdir', path, 0o777)
+    fs.call('mkdir', path, mode)
     syncFolder(fs, parent)
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error

@@ -45,10 +45,10 @@ export interface Claim {
 }
 
 /**
- * Locks a folder, which is created if needed.
+ * Locks a folder, which is created with `mode` if needed.
  * @throws UsageError if another process has it; the error of the system.
  */
-export function claimFolder(fs: FileSystem, folder: string): Claim {
+export function claimFolder(fs: FileSystem, folder: string, mode?: number): Claim {
   const path = pathIn(fs, folder, LOCK)
   let systemLock: SystemLock | undefined
   /** The text of the lock file, once this process has written it. */
@@ -78,7 +78,7 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
     text = readText(fs, path)
   }
 
-  makeFolder(fs, folder)
+  makeFolder(fs, folder, mode)
   occupy()
   try {
     write()

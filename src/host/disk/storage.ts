@@ -10,10 +10,10 @@ import { replaceFile, replaceFileSoon } from './replace-file.ts'
 
 /** The folders of a file system. */
 export function createStorage(fs: FileSystem): Storage {
-  return { folder: (path) => folderOf(fs, path), date: () => fs.date() }
+  return { folder: (path, mode) => folderOf(fs, path, mode), date: () => fs.date() }
 }
 
-function folderOf(fs: FileSystem, given: string): Folder {
+function folderOf(fs: FileSystem, given: string, mode: number | undefined): Folder {
   // Expand `~` here, because no shell may have done so. If a path with a literal `~` exists, keep
   // using it, so that its data is not lost.
   const isAtHome = /^~([/\\]|$)/.test(given) && !exists(fs, given)
@@ -74,7 +74,7 @@ function folderOf(fs: FileSystem, given: string): Folder {
     },
     renew: () => held?.renew(),
     claim() {
-      const claim = at('write', LOCK, () => claimFolder(fs, pinned))
+      const claim = at('write', LOCK, () => claimFolder(fs, pinned, mode))
       held = claim
       return () => {
         held = undefined

@@ -31,6 +31,8 @@ const LOSSES = 'lyre-losses.json'
 const EXPECTED = 'lyre-expected.json'
 const LOG = 'lyre-log.json'
 const LOCK_TOPIC = 'lock'
+/** Other users must not read the maps and feeds. `lyre install` gives the same mode. */
+const FOLDER_MODE = 0o750
 const PEERS_MAX = 64
 /**
  * The delay before the remembered peers are saved, so that one write covers the many peers that
@@ -113,7 +115,7 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
     this.#storage = storage
     this.#path = options.path
     this.#isSealed = options.isSealed === true
-    this.#folder = storage.folder(options.path)
+    this.#folder = storage.folder(options.path, FOLDER_MODE)
 
     const { id, uuid } = this.#findIdentity(options.fresh)
     this.id = id

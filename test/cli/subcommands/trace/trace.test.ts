@@ -1,6 +1,6 @@
 /** `lyre trace`: how it draws live traffic, saves it and shows a capture. */
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import t, { type Test } from 'tap'
 import { type Command, callCommand } from '../../../support/command.ts'
 import { createNode, freePort } from '../../../support/nodes.ts'
@@ -138,6 +138,7 @@ t.test('live traffic is drawn, saved and shown again', async (t) => {
     t.match(said, part)
   }
 
+  if (process.platform !== 'win32') t.equal(statSync(file).mode & 0o027, 0, 'it is private')
   const again = await start(t, beaconPort, '--save', file)
   t.equal(await again.exited, 2, 'a capture is not written over')
   t.match(again.errors, /EEXIST/)
