@@ -13,11 +13,19 @@ import { findLink } from '../../web/server/vite/server-link.ts'
 import { wholeList } from '../support/list-patterns.ts'
 import { ask, POST, start, TOKEN } from '../support/web-requests.ts'
 
-async function startVite(t: Test, link: string) {
+const PEM = '-----BEGIN PRIVATE KEY-----\nAAAA\n'
+
+async function startVite(t: Test, link: string, root = '/nowhere') {
+  const folders = {
+    root,
+    base: '/panel/',
+    publicDir: join(root, 'public'),
+    build: { outDir: 'out' },
+  }
   const handlers = []
   const warnings: string[] = []
   lyre({ server: link }).configureServer({
-    config: { logger: { warn: (text: string) => warnings.push(text) } },
+    config: { ...folders, logger: { warn: (text: string) => warnings.push(text) } },
     middlewares: { use: (handle) => handlers.push(handle) },
     printUrls() {},
   })
@@ -47,6 +55,28 @@ t.test('the checks of token, origin and host apply behind Vite', async (t) => {
   t.match(vite.warnings, wholeList([`#token=${TOKEN}`]))
   t.match(await ask(vite, '/%2Elyre/dev-lyre/token'), { status: 403 })
   t.match(await ask(vite, '/lyre/shared.ts'), { body: 'Vite' })
+})
+
+t.test('Vite neither serves nor imports a private key or a state folder', async (t) => {
+  const state = { 'lyre-identity.json': '{}', 'cards.json': '{}' }
+  const root = t.testdir({
+    'a.pem': PEM,
+    'main.js': '',
+    public: { b: PEM },
+    out: { c: PEM },
+    state,
+  })
+  const vite = await startVite(t, 'http://127.0.0.1:1/', root)
+  const byPath = `/@fs/${join(root, 'a.pem').replaceAll('\\', '/').replace(/^\//, '')}`
+  for (const path of ['/a.pem', '/panel/%61.pem?raw', '/b', '/c', '/state/cards.json', byPath])
+    t.match(await ask(vite, path), { status: 403 }, path)
+  t.match(await ask(vite, '/main.js'), { body: 'Vite' })
+
+  const load = lyre().load.handler
+  await t.rejects(load(join(root, 'a.pem?raw')), /a page cannot have .*private key/)
+  await t.rejects(load(join(root, 'state/cards.json')), /in the state folder/)
+  for (const id of [join(root, 'main.js'), '\0virtual']) await t.resolves(load(id))
+  await t.resolves(load(join(root, 'a.pem'), { ssr: true }))
 })
 
 t.test('a request from another machine is marked, so that it needs a token', async (t) => {

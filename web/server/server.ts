@@ -9,12 +9,13 @@ import { hideSecrets, type Lyre, UsageError } from '../../src/index.ts'
 import type { Point, PointsQuery } from '../shared/values.ts'
 import type { Invitation, ViewModel, ViewQuery } from '../shared/view-model.ts'
 import { Addresses, isLoopback } from './http/addresses.ts'
-import { APP_PATH, findApp } from './http/app-files.ts'
+import { APP_PATH, checkIndex, findApp } from './http/app-files.ts'
 import { Certificate } from './http/certificate.ts'
 import { listen } from './http/listener.ts'
 import { PageVersions } from './http/page-versions.ts'
 import { PostReader } from './http/post-reader.ts'
 import { answer } from './http/requests.ts'
+import { SecretFiles } from './http/secret-files.ts'
 import { checkOptions, type WebOptions, type WebServer } from './options.ts'
 import { Tabs } from './tabs/tabs.ts'
 
@@ -50,6 +51,9 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
   const isOpen = isLoopback(host) && !isSealed && aliases.length === 0 && !addresses.isSecure
   const token = options.token ?? (isOpen ? undefined : drawToken())
   const app = options.app === undefined ? undefined : await findApp(options.app)
+  const state = lyre && stateFolderOf(lyre)
+  const secrets = new SecretFiles({ state, keyFile: certKey ?? cert })
+  if (app !== undefined) await checkIndex(app, secrets)
 
   const listener = await listen(host, options.port, certificate)
   const { address, port } = listener.server.address() as AddressInfo
@@ -91,7 +95,16 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
 
   const frameOrigins = (options.frameOrigins ?? []).map((url) => new URL(url).origin)
   const versions = new PageVersions(app)
-  const site = { tabs, versions, posts: new PostReader(), token, app, addresses, frameOrigins }
+  const site = {
+    tabs,
+    versions,
+    posts: new PostReader(),
+    token,
+    app,
+    addresses,
+    frameOrigins,
+    secrets,
+  }
   listener.server.on('request', (request, response) => void answer(site, request, response))
 
   let closed: Promise<void> | undefined
@@ -142,4 +155,10 @@ function codeOf(url: string): string[] {
 function drawToken(): string {
   const token = randomBytes(16).toString('base64url')
   return hideSecrets(token) === token ? drawToken() : token
+}
+
+/** The absolute path of a node's state folder, if it has one. */
+function stateFolderOf(lyre: Lyre): string | undefined {
+  const folder = lyre.diagnostics().identity?.folder
+  return folder && lyre.host.storage.folder(folder).path
 }

@@ -11,6 +11,7 @@ import { HttpError } from '../http-error.ts'
 import { writeRangeHead } from '../range-requests.ts'
 import { headersOf, htmlAnswer, isHtml, isSource } from './page-files-and-headers.ts'
 import { rebase } from './rebase.ts'
+import type { SecretFiles } from './secret-files.ts'
 
 /** Where the pages of the user are. */
 export const APP_PATH = '/app/'
@@ -41,21 +42,38 @@ export async function findApp(path: string): Promise<string> {
   }
 }
 
+/** @throws UsageError if the page itself would never be served. */
+export async function checkIndex(app: string, secrets: SecretFiles): Promise<void> {
+  const reason = await secrets.reasonOf(await fileOf(app, ''))
+  if (reason === undefined) return
+  throw new UsageError(
+    `the page at ${app} cannot be served, because ${reason}: give the page a folder of its own`,
+  )
+}
+
+/** The pages of the user, and how they are served. */
+interface App {
+  /** A result of findApp(). */
+  readonly app: string
+  readonly frameOrigins: readonly string[]
+  readonly secrets: SecretFiles
+}
+
 /**
  * Answers a request for a file of the user.
- * @param app a result of findApp().
  * @param path may lack `APP_PATH`, because the templates of bundlers use URLs such as `/icon.svg`.
  * @throws HttpError if there is no such file.
  */
 export async function serveAppFile(
-  { app, frameOrigins }: { readonly app: string; readonly frameOrigins: readonly string[] },
+  site: App,
   path: string,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
+  const { frameOrigins } = site
   const isInApp = `${path}/`.startsWith(APP_PATH)
-  const found = await openFile(app, isInApp ? path : APP_PATH + path.slice(1))
-    .catch((error) => (isRoute(path, request) ? openIndex(app, path) : Promise.reject(error)))
+  const found = await openFile(site, isInApp ? path : APP_PATH + path.slice(1))
+    .catch((error) => (isRoute(path, request) ? openIndex(site, path) : Promise.reject(error)))
     .catch(() => {
       // Every failure becomes the same 404, so that clients learn nothing about the file system.
       throw new HttpError(404, isInApp ? 'there is no such page' : OUTSIDE_APP)
@@ -92,8 +110,9 @@ function isRoute(path: string, { headers: { accept = '' } }: IncomingMessage): b
   return path.startsWith(APP_PATH) && extname(path) === '' && accept.includes('text/html')
 }
 
-async function openIndex(app: string, route: string): Promise<OpenFile> {
+async function openIndex({ app, secrets }: App, route: string): Promise<OpenFile> {
   const name = await fileOf(app, '')
+  await checkIndex(app, secrets)
   const depth = route.slice(APP_PATH.length).split('/').length - 1
   return { name, depth, stats: await stat(name), handle: await open(name) }
 }
@@ -102,11 +121,14 @@ async function openIndex(app: string, route: string): Promise<OpenFile> {
  * @returns `folder` if the path lacks its last slash.
  * @throws if there is nothing to serve.
  */
-async function openFile(app: string, path: string): Promise<OpenFile | 'folder'> {
+async function openFile({ app, secrets }: App, path: string): Promise<OpenFile | 'folder'> {
   if (`${path}/` === APP_PATH) return 'folder'
   const wanted = decodeURIComponent(path.slice(APP_PATH.length))
   const name = await fileOf(app, wanted)
   const stats = await stat(name)
+  const isIndex = wanted === '' || wanted.endsWith('/')
+  const reason = await secrets.reasonOf(isIndex ? name : join(app, wanted))
+  if (reason !== undefined) throw new Error(reason)
   if (stats.isFile()) return { name, stats, handle: await open(name) }
   await fileOf(app, `${wanted}/`)
   return 'folder'

@@ -22,6 +22,7 @@ import { APP_PATH, serveAppFile, UNKNOWN_PATH } from './app-files.ts'
 import { builtFile, type Headers } from './page-files-and-headers.ts'
 import type { PageVersions } from './page-versions.ts'
 import { type PostReader, SHORT_POST_BYTES } from './post-reader.ts'
+import type { SecretFiles } from './secret-files.ts'
 
 /**
  * Only heartbeats are written to a full stream. After this many it is closed, and its tabs continue
@@ -57,6 +58,7 @@ export interface Site {
   readonly addresses: Addresses
   readonly app: string | undefined
   readonly frameOrigins: readonly string[]
+  readonly secrets: SecretFiles
 }
 
 /** Answers one request. It never rejects. */
@@ -120,7 +122,7 @@ async function answerTab(
 }
 
 async function answerFile(
-  { tabs, app, frameOrigins, versions }: Site,
+  { tabs, app, frameOrigins, secrets, versions }: Site,
   path: string,
   request: IncomingMessage,
   response: ServerResponse,
@@ -131,7 +133,8 @@ async function answerFile(
   else if (path === APP_VERSION_PATH) response.end(await versions.ofApp())
   else if (path.startsWith(`/${DOWNLOAD_PATH}`))
     await tabs.downloads.answer(path.slice(DOWNLOAD_PATH.length + 1), request, response)
-  else if (app !== undefined) await serveAppFile({ app, frameOrigins }, path, request, response)
+  else if (app !== undefined)
+    await serveAppFile({ app, frameOrigins, secrets }, path, request, response)
   else throw new HttpError(404, UNKNOWN_PATH)
 }
 

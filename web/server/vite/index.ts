@@ -4,12 +4,12 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { unescape as decodePercents } from 'node:querystring'
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { forward } from './forward.ts'
 import { BASE_VARIABLE, HEAD_SCRIPT } from './head-script.ts'
 import { type PreviewConfig, serveNestedRoute } from './preview-routes.ts'
+import { type FolderConfig, guardImport, guardRequest } from './secret-guard.ts'
 import { findLink, parseLink } from './server-link.ts'
 
 /** Other paths stay with Vite, because a project may have a folder `lyre`. */
@@ -28,7 +28,7 @@ export interface ViteOptions {
 
 /** The parts of Vite's server that the plugin uses, so that Lyre does not depend on Vite. */
 interface ViteServer {
-  readonly config: PreviewConfig & { readonly logger: { warn(text: string): void } }
+  readonly config: PreviewConfig & FolderConfig & { readonly logger: { warn(text: string): void } }
   readonly httpServer: { once(type: 'close', listener: () => void): unknown } | null
   readonly middlewares: {
     use(
@@ -49,7 +49,7 @@ export function lyre(options: ViteOptions = {}): { readonly name: string } {
   const configure = (vite: ViteServer): void => {
     // Looked up for each request, because `lyre dev` may start later or get another port.
     const currentLink = (): URL => given ?? findLink(vite.config.root)
-    hideDevFolder(vite)
+    vite.middlewares.use(guardRequest.bind(undefined, vite.config))
     forwardTabs(vite, currentLink)
     printUrlsWithToken(vite, currentLink)
   }
@@ -58,6 +58,7 @@ export function lyre(options: ViteOptions = {}): { readonly name: string } {
     name: 'lyre',
     config: defaultBase,
     resolveId: { order: 'pre', handler: refuseNodeEntry },
+    load: { order: 'pre', handler: guardImport },
     // At the end of the head it still runs before modules, and leaves the charset at the top.
     transformIndexHtml: () => [{ tag: 'script', children: HEAD_SCRIPT, injectTo: 'head' }],
     configureServer: configure,
@@ -81,14 +82,6 @@ function refuseNodeEntry(id: string, importer: string, { ssr }: { ssr?: boolean 
   throw new UsageError(
     `${importer} is part of a page, but imports '${id}', which needs Node.js: import from 'lyre/browser' or 'lyre/services', write 'import type', or move that code to a file that only programs import`,
   )
-}
-
-/** Vite serves all files of a project, which would include the token and keys of `lyre dev`. */
-function hideDevFolder({ middlewares }: ViteServer): void {
-  middlewares.use(({ url = '' }, response, next) => {
-    if (/[\\/]\.lyre[\\/]/i.test(decodePercents(url))) response.writeHead(403).end()
-    else next()
-  })
 }
 
 function forwardTabs(vite: ViteServer, currentLink: () => URL): void {

@@ -1,0 +1,32 @@
+// Recognizes a file with a private key by how it begins, because such files have any name. A
+// program or a manual that only quotes a key does not count.
+
+import { decodeZ85 } from '../../../protocol/security/certificate.ts'
+import { KEY_BYTES } from '../../../protocol/security/curve.ts'
+import { decodeLeniently } from '../../base/text-encoding.ts'
+import { fieldsOf } from './key-text.ts'
+
+/** How much of a file to read. A key may follow a chain of certificates. */
+export const KEY_HEAD_BYTES = 32_768
+
+const COMMENT = /^[ \t]*#.*$/gm
+/** OpenSSL may write a description before the first block. */
+const PEM_START = /^(-----BEGIN |(Bag|Key) Attributes|Certificate:|(\w+ )?Private-Key:|subject ?=)/
+const PEM_KEY = /^\s*-----BEGIN [A-Z\d ]*PRIVATE KEY( BLOCK)?-----/m
+/** The first section of a certificate of CZMQ, which is also the format of a network key. */
+const CERTIFICATE_START = /^(metadata|curve|lyre)\s/
+/** A network key as people store it for a variable: in one line, or as base64. */
+const PASTED_KEY = /^(["'\\]*#.*|[\w+/=\r\n-]+)$/
+/** The key of a device, or an invitation, with which a machine becomes one. */
+const JSON_KEY = /^\{\s*"lyre"\s*:\s*"(device|invitation)"/
+
+/** @param head the first KEY_HEAD_BYTES of a file, or all of a shorter one. */
+export function beginsAsPrivateKey(head: Uint8Array): boolean {
+  const text = decodeLeniently(head).trim()
+  const content = text.replace(COMMENT, '').trimStart()
+  if (PEM_START.test(content)) return PEM_KEY.test(content)
+  if (JSON_KEY.test(content)) return true
+
+  if (!CERTIFICATE_START.test(content) && !PASTED_KEY.test(text)) return false
+  return decodeZ85(fieldsOf(text).get('curve/secret-key') ?? '')?.length === KEY_BYTES
+}
