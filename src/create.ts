@@ -27,7 +27,9 @@ export const KEY_PLACES: KeyPlaces = { host: systemHost, variables: userVariable
  *   key.
  */
 export function createLyre(options: LyreOptions = {}): Lyre {
-  hideOwnSecrets(userVariables)
+  // The options are checked later, because the error for a wrong one has to hide secrets too.
+  const readable = options?.log?.readable
+  hideOwnSecrets(userVariables, Array.isArray(readable) ? readable : [])
   const sealed = withMachineKey(options, KEY_PLACES)
   return new Lyre(withDevNetwork(sealed, userVariables), systemHost)
 }

@@ -1,7 +1,7 @@
 // Converts any value of a program to a tree that JSON can hold: literals, strings, and branches
 // with more parts. It reads lazily, so a huge value costs little. It never throws, whatever the
 // getters and proxies of the program do.
-// Spec: log.md 4.4 and 5.10.
+// Spec: log.md 4.4, 5.10 and 5.11.
 
 import { fromUtf8 } from '../base/bytes.ts'
 
@@ -21,7 +21,13 @@ const ERROR_KEYS = ['name', 'message', 'stack', 'code', 'cause', 'errors', 'erro
 export type Part = string | number | boolean | null | Branch
 
 /** Replaces the secrets in a text. */
-export type Hide = (text: string) => string
+export interface Hide {
+  (text: string): string
+  /** Returns a mask in place of the value of a field with a credential (log.md 5.11). */
+  readonly field?: (key: string, value: unknown) => unknown
+  /** The same for an item of a list, which may follow the name of its header. */
+  readonly item?: (previous: unknown, value: unknown) => unknown
+}
 
 type Entry = readonly [key: string, value: unknown]
 
@@ -124,7 +130,7 @@ function tagOf(value: unknown): string {
 
 function contentsOf(value: object, hide: Hide | undefined): Contents | string {
   if (isError(value)) return contentsOfError(value, hide)
-  if (Array.isArray(value)) return listOf(value, value.length)
+  if (Array.isArray(value)) return listOf(value, value.length, hide)
 
   switch (tagOf(value)) {
     case 'Map':
@@ -186,17 +192,21 @@ function objectOf(
 ): Contents {
   const entries = all
     .filter(([, value]) => value !== undefined)
-    .map(([given, value]): Entry => {
+    .map(([given, plain]): Entry => {
+      const value = hide?.field ? hide.field(given, plain) : plain
       const key = hide?.(given) ?? given
       return [key.length > KEY_LENGTH_MAX ? key.slice(0, KEY_LENGTH_MAX) + ELLIPSIS : key, value]
     })
   return { isList: false, entries, count: count - all.length + entries.length, summary }
 }
 
-function listOf(list: object, count: number): Contents {
-  const entries = Array.from({ length: Math.min(count, FIELDS_VALUES_MAX) }, (_, index): Entry => {
-    return ['', attempt(() => Reflect.get(list, index))]
-  })
+function listOf(list: object, count: number, hide?: Hide): Contents {
+  const items = Array.from({ length: Math.min(count, FIELDS_VALUES_MAX) }, (_, index) =>
+    attempt(() => Reflect.get(list, index)),
+  )
+  const entries = items.map(
+    (item, index): Entry => ['', hide?.item ? hide.item(items[index - 1], item) : item],
+  )
   return { isList: true, entries, count, summary: `[${count} items ${ELLIPSIS}]` }
 }
 

@@ -42,6 +42,11 @@ const NOISE_MIN = { anywhere: 13, alone: 7, token: 2 }
 const VALUE_LENGTH_MIN = 6
 /** An installed program finds the names of its secrets here, with commas between them. */
 export const SECRETS_VARIABLE = 'LYRE_SECRETS'
+/** The names of the variables that are secrets even if no project file says so. */
+const SECRET_NAME = /(^|_)(TOKEN|SECRET|PASSWORD|API_KEY)$/i
+const GUESSED_LENGTH_MIN = 8
+/** An absolute path, one that begins with `.` or `~`, or a relative one to a file with an ending. */
+const PATH = /^((~|\.{0,2}|[A-Za-z]:)[\\/][^+=]*|[\w.-]+([\\/][\w.-]+)+\.\w+)$/
 /** A constant that callers compare, such as `sensor-not-ready`. */
 const ORDINARY_CODE = /^[\p{L}_-]+$/u
 
@@ -50,17 +55,37 @@ type Hide = (text: string, kind?: 'code') => string
 
 /** A function, so that the bundle of a page, which has no such secrets, lacks hideValues(). */
 let ownHider: Hide | undefined
+let ownNames: readonly string[] = []
+/** Variables belong to the process, so a name stays readable once any node has listed it. */
+const readableNames = /* @__PURE__ */ new Set<string>()
 
-/** Lets errors and the log hide the secrets that this process has got from its project file. */
-export function hideOwnSecrets(variables: Readonly<Record<string, string | undefined>>): void {
-  const names = variables[SECRETS_VARIABLE]?.match(/[^\s,]+/g) ?? []
-  const secrets = names.map((name): Variable => [name, variables[name] ?? ''])
+/**
+ * Lets errors and the log hide the secrets of this process: the variables that its project file
+ * names, and those with the usual names.
+ * @param readable variables that are no secrets despite their names.
+ */
+export function hideOwnSecrets(
+  variables: Readonly<Record<string, string | undefined>>,
+  readable: readonly string[] = [],
+): void {
+  for (const name of readable) readableNames.add(name)
+  const named = variables[SECRETS_VARIABLE]?.match(/[^\s,]+/g) ?? []
+  const guessed = Object.keys(variables).filter(
+    (name) => SECRET_NAME.test(name) && !readableNames.has(name) && maybeSecret(variables[name]),
+  )
+  ownNames = [...new Set([...named, ...guessed])]
+  const secrets = ownNames.map((name): Variable => [name, variables[name] ?? ''])
   ownHider = secrets.length > 0 ? hiderOf(secrets) : undefined
 }
 
-/** hideValues() for the secrets of this process. Undefined if it has none. */
-export function ownSecretsHider(): Hide | undefined {
-  return ownHider
+/** A secret in base64 can begin with a slash, too. */
+function maybeSecret(value = ''): boolean {
+  return value.length >= GUESSED_LENGTH_MIN && (!PATH.test(value) || isRandom(value))
+}
+
+/** Whether a value is the `$NAME` that has replaced a secret of this process. */
+export function isOwnSecretName(value: unknown): boolean {
+  return ownNames.some((name) => value === `$${name}`)
 }
 
 /**

@@ -784,7 +784,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   log(level: LogLevel, text: string, fields?: LogFields): void
   log(level: string, ...values: unknown[]): void
   log(given: unknown, ...values: unknown[]): void {
-    const { level: known, text, fields } = readLogArguments(given, values)
+    const { level: known, text, fields } = readLogArguments(given, values, this.#driver.log.hide)
     const level = known ?? recordedLevelOf(this)
     if (known === undefined) {
       const advice = `log() got no known level, and logs the record as ${level}: pass error, warning, info or debug first`

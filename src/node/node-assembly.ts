@@ -8,6 +8,7 @@ import { Harmony } from '../../protocol/peers/harmony.ts'
 import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
 import { EVERY_KEY } from '../../protocol/values/subscriptions.ts'
 import { captureSite } from '../base/call-site.ts'
+import { Credentials } from '../base/credentials.ts'
 import { setInternals } from '../base/internals.ts'
 import { framesOf } from '../base/message-content.ts'
 import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
@@ -172,7 +173,7 @@ export class NodeAssembly
     this.hooks = hooks
     this.settings = settings
     this.waiters = new Waiters(host.clock, this.#notify)
-    this.problems = new Problems(() => host.clock.now())
+    this.problems = new Problems(() => host.clock.now(), new Credentials(settings.log.readable))
     this.events = new Dispatcher(lyre, this)
     this.listeners = new LibraryListeners({
       added: (type) => type === 'value' && this.openValues(),

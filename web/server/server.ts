@@ -51,8 +51,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
   const isOpen = isLoopback(host) && !isSealed && aliases.length === 0 && !addresses.isSecure
   const token = options.token ?? (isOpen ? undefined : drawToken())
   const app = options.app === undefined ? undefined : await findApp(options.app)
-  const state = lyre && stateFolderOf(lyre)
-  const secrets = new SecretFiles({ state, keyFile: certKey ?? cert })
+  const secrets = new SecretFiles({ state: lyre && stateFolderOf(lyre), keyFile: certKey ?? cert })
   if (app !== undefined) await checkIndex(app, secrets)
 
   const listener = await listen(host, options.port, certificate)

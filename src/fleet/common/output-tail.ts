@@ -2,6 +2,7 @@
 
 import { stripVTControlCharacters } from 'node:util'
 import { OutputError } from '../../../protocol/base/trial-failure.ts'
+import { Credentials } from '../../base/credentials.ts'
 import { sanitize } from '../../base/wording.ts'
 import { hideSecrets } from '../../index.ts'
 import { crashMessageIn } from './crash-message.ts'
@@ -40,7 +41,7 @@ export function lastLinesOf(output: string): string {
  * receive these lines.
  */
 function tailOf(output: string): string[] {
-  const text = hideSecrets(stripVTControlCharacters(output))
+  const text = new Credentials().maskText(hideSecrets(stripVTControlCharacters(output)))
   const isMeaningful = (line: string): boolean => !NOISE.test(line)
   const shorten = (line: string): string => sanitize(line.trim(), LINE_LENGTH_MAX)
 

@@ -21,6 +21,7 @@ import { LogOutputs, type OutletsNode } from './log-outputs.ts'
 import { LogSaver } from './log-saver.ts'
 import { PeerLogger } from './peer-logger.ts'
 import type { LogSenderDiagnostics } from './pub-socket-sender.ts'
+import type { Hider } from './record-secrets.ts'
 import { Recorder } from './recorder.ts'
 import { StreamBackpressure } from './stream-backpressure.ts'
 
@@ -39,6 +40,8 @@ export interface EventLoggerOptions {
   readonly level: LogLevel | 'off'
   /** Whether collectors get the records. */
   readonly publish: boolean
+  /** The fields that stay readable although they have the names of credentials. */
+  readonly readable?: readonly string[]
   /** Records that are kept for collectors that come later. */
   readonly recordsMax: number
   /** The most bytes of the records that are kept for later collectors. */
@@ -228,6 +231,11 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   // Events.
+
+  /** Hides the secrets in a text or in fields, as each record does. */
+  get hide(): Hider {
+    return this.#recorder.hide
+  }
 
   /** Records a text of the application. */
   logText(level: LogLevel, text: string, fields: LogFields | undefined): void {

@@ -2,9 +2,10 @@
 // console, pino and winston, so no argument is refused.
 
 import { isNonArrayObject } from '../../../protocol/base/plain-data.ts'
+import type { Hide } from '../../../protocol/log/field-conversion.ts'
 import { convertedJsonFor } from '../../../protocol/log/fields.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
-import { ownSecretsHider } from '../../base/secret-redaction.ts'
+import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
 import { levelOf } from './foreign-levels.ts'
 
 /** The placeholders of strings and numbers. */
@@ -20,8 +21,11 @@ export interface OwnText {
   readonly fields: LogFields | undefined
 }
 
-/** @param values the arguments after the level. */
-export function readLogArguments(given: unknown, values: readonly unknown[]): OwnText {
+/**
+ * @param values the arguments after the level.
+ * @param hide hides the secrets of the arguments that become text.
+ */
+export function readLogArguments(given: unknown, values: readonly unknown[], hide?: Hide): OwnText {
   const isOwnLevel = typeof given === 'string' && Object.hasOwn(LOG_LEVELS, given)
   const level = isOwnLevel ? (given as LogLevel) : levelOf(given)
   const [text, fields] = values
@@ -37,11 +41,14 @@ export function readLogArguments(given: unknown, values: readonly unknown[]): Ow
   // winston also takes one object with a level and a message.
   if (values.length === 0 && isNonArrayObject(given) && 'level' in given) {
     const { level: inner, message, ...rest } = given as LogFields
-    return readLogArguments(inner, [message, rest])
+    return readLogArguments(inner, [message, rest], hide)
   }
   const isWord = typeof given === 'string' && values.length > 0 && /^\w+$/.test(given)
-  if (level) return { level, ...partsOf(values) }
-  return { level, ...(isWord ? partsOf(values, { level: given }) : partsOf([given, ...values])) }
+  if (level) return { level, ...partsOf(values, hide) }
+  return {
+    level,
+    ...(isWord ? partsOf(values, hide, { level: given }) : partsOf([given, ...values], hide)),
+  }
 }
 
 /**
@@ -60,7 +67,11 @@ export function messageOf(error: unknown): string {
  * If that would lose or misplace an argument, the text has all of them.
  * @param added fields that are no argument.
  */
-function partsOf(values: readonly unknown[], ...added: LogFields[]): Omit<OwnText, 'level'> {
+function partsOf(
+  values: readonly unknown[],
+  hide: Hide | undefined,
+  ...added: LogFields[]
+): Omit<OwnText, 'level'> {
   const given = values.filter((value, index) => index === 0 || value !== undefined)
   const objects = given.filter(becomesFields)
   const others = given.filter((value) => !becomesFields(value))
@@ -68,10 +79,10 @@ function partsOf(values: readonly unknown[], ...added: LogFields[]): Omit<OwnTex
   const { fields, lost } = merge([...objects, ...added, ...(error ? [{ error }] : [])])
 
   const shown = others.length > 0 ? others : objects.slice(0, 1)
-  const [first = '', ...rest] = shown.map(wordsOf)
+  const [first = '', ...rest] = shown.map((value) => wordsOf(value, hide))
   const losesObject = objects.some((object) => lost.includes(object) && !shown.includes(object))
   if (losesObject || losesUndefined(values, shown) || misplaces(first, values, shown)) {
-    return { text: consoleTextOf(values), fields }
+    return { text: consoleTextOf(values, hide), fields }
   }
 
   const filled = first.replace(WORD_PLACE, (place) => rest.shift() ?? place)
@@ -144,8 +155,8 @@ function offsetsOf(place: RegExp, text: string): number[] {
 }
 
 /** All arguments in their order. As in pino, objects may stand before the text. */
-function consoleTextOf(values: readonly unknown[]): string {
-  const words = values.map(unquotedWordsOf)
+function consoleTextOf(values: readonly unknown[], hide: Hide | undefined): string {
+  const words = values.map((value) => unquotedWordsOf(value, hide))
   const formatIndex = values.findIndex((value) => !becomesFields(value))
   if (typeof values[formatIndex] !== 'string') return words.join(' ')
 
@@ -163,17 +174,16 @@ function consoleTextOf(values: readonly unknown[]): string {
 }
 
 /** JSON puts a Date or a URL in quotes, and console does not. */
-function unquotedWordsOf(value: unknown): string {
-  const words = wordsOf(value)
+function unquotedWordsOf(value: unknown, hide: Hide | undefined): string {
+  const words = wordsOf(value, hide)
   return becomesFields(value) && words.startsWith('"') ? JSON.parse(words) : words
 }
 
 /** It hides secrets early, because a cut or a filled placeholder would leave a part of one. */
-function wordsOf(value: unknown): string {
-  const hide = ownSecretsHider()
+function wordsOf(value: unknown, hide?: Hide): string {
   if (typeof value !== 'object' || value === null || isError(value)) {
-    const text = messageOf(value)
-    return hide?.(text) ?? text
+    // Credentials are masked in the whole text, or the `%s` of `?token=%s` would be taken for one.
+    return withoutOwnSecrets(messageOf(value))
   }
   return convertedJsonFor({ value }, hide).replace(/^\{"value":(.*)\}$/s, '$1')
 }

@@ -10,9 +10,10 @@ import {
   type LogFields,
   type LogLevel,
 } from '../../../protocol/log/log.ts'
+import { Credentials } from '../../base/credentials.ts'
 import type { Host } from '../../host/host.ts'
 import type { LogOutputs } from './log-outputs.ts'
-import { withoutSecrets } from './record-secrets.ts'
+import { type Hider, hiderOf, withoutSecrets } from './record-secrets.ts'
 
 /**
  * A log record, as subscribers of the channels `lyre:EVENT` of `node:diagnostics_channel` get it.
@@ -39,6 +40,8 @@ type Details = Partial<Pick<Observation, 'peer' | 'group' | 'text' | 'fields'>>
 interface Author {
   readonly uuid: Uuid
   readonly name: string
+  /** The fields that its records show although they have the names of credentials. */
+  readonly readable?: readonly string[]
 }
 
 /** The name of the diagnostics channel for each event. */
@@ -53,6 +56,7 @@ export class Recorder {
   outlets: LogOutputs | undefined
   /** Set by an error, and by any record of the application. Losing those is worth a warning. */
   hasImportant = false
+  readonly hide: Hider
   readonly #host: Host
   readonly #author: Author
 
@@ -60,6 +64,7 @@ export class Recorder {
     this.#host = host
     this.#author = author
     this.level = level
+    this.hide = hiderOf(new Credentials(author.readable))
   }
 
   isWanted(level: LogLevel, event: LogEventName): boolean {
@@ -73,7 +78,7 @@ export class Recorder {
     const isObserved = this.#host.channels.hasSubscribers(channel)
     if (!isRecorded && !isObserved) return
 
-    const { peer, group = '', text = '', fields } = withoutSecrets(details)
+    const { peer, group = '', text = '', fields } = withoutSecrets(details, this.hide)
     if (isRecorded) {
       this.hasImportant ||= level === 'error' || event === 'text'
       this.outlets?.log({

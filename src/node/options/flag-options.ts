@@ -184,7 +184,10 @@ export function withOption(
   value: unknown,
 ): LyreOptions {
   if (option !== 'log.level') return { ...options, [option]: value }
-  const log: object = { ...copyOptions(options.log ?? {}, { publish: true }), level: value }
+  const log: object = {
+    ...copyOptions(options.log ?? {}, { publish: true, readable: true }),
+    level: value,
+  }
   return { ...options, log }
 }
 

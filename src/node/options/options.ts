@@ -205,6 +205,11 @@ export interface LogOptions {
    * `node:diagnostics_channel` still work.
    */
   readonly publish?: boolean | undefined
+  /**
+   * The fields and environment variables that stay readable in records and problems, although they
+   * have the names of credentials, such as `token` or `TEAM_TOKEN`. Default: none.
+   */
+  readonly readable?: readonly string[] | undefined
 }
 
 /** The limits of a node: integers from 1. */

@@ -62,6 +62,7 @@ const LIMITS: LyreLimits = {
 interface LogSettings {
   readonly level: LogLevel | 'off'
   readonly publish: boolean
+  readonly readable: readonly string[]
 }
 
 /** Checked options, with all defaults. */
@@ -432,9 +433,13 @@ function resolveOverflow(
 const LEVELS: readonly string[] = ['off', ...Object.keys(LOG_LEVELS)]
 
 function resolveLog(given: LogOptions): LogSettings {
-  refuseUnknownOptions('log', given, { level: true, publish: true })
+  refuseUnknownOptions('log', given, { level: true, publish: true, readable: true })
   const publish = checkType('log.publish', given.publish, 'boolean') ?? true
-  return { level: checkLogLevel(given.level ?? 'off'), publish }
+  const { readable = [] } = given
+  if (!Array.isArray(readable) || readable.some((name) => typeof name !== 'string')) {
+    throw new UsageError(`log.readable has to be a list of names, not ${shown(readable)}`)
+  }
+  return { level: checkLogLevel(given.level ?? 'off'), publish, readable: [...readable] }
 }
 
 /** @throws UsageError if it is neither the name of a level nor `off`. */

@@ -9,6 +9,7 @@ import {
   PROBLEM_WORD_BYTES_MAX,
   type Problem,
 } from '../../../protocol/status/status.ts'
+import { Credentials } from '../../base/credentials.ts'
 import { internalsOf } from '../../base/internals.ts'
 import { hideSecrets } from '../../base/secret-redaction.ts'
 
@@ -83,6 +84,7 @@ export class Problems {
   /** Called after each change. The callback must not call this object synchronously. */
   onChange: () => void = () => {}
   readonly #now: () => number
+  readonly #credentials: Credentials
   /** The problems by owner and code. This object itself owns those about lost data. */
   readonly #owners = new Map<object, Map<string, Kind>>()
   #entryCount = 0
@@ -95,8 +97,9 @@ export class Problems {
     return internalsOf<WithProblems>(node)?.problems
   }
 
-  constructor(now: () => number) {
+  constructor(now: () => number, credentials = new Credentials()) {
     this.#now = now
+    this.#credentials = credentials
   }
 
   /**
@@ -256,14 +259,15 @@ export class Problems {
     }
 
     this.#owners.set(owner, kinds.set(code, kind))
+    const hide = (given: string): string => this.#credentials.maskText(hideSecrets(given))
     const shown = {
       ...cutDetails({
-        cause: cause && hideSecrets(cause),
-        peerName: peerName && hideSecrets(peerName),
+        cause: cause && hide(cause),
+        peerName: peerName && hide(peerName),
         version,
       }),
-      subject: cut(hideSecrets(subject), PROBLEM_WORD_BYTES_MAX),
-      text: cut(hideSecrets(text), PROBLEM_TEXT_BYTES_MAX),
+      subject: cut(hide(subject), PROBLEM_WORD_BYTES_MAX),
+      text: cut(hide(text), PROBLEM_TEXT_BYTES_MAX),
     }
     const fields = { code, ...shown, severity, count }
     const shownAt = now + afterMs

@@ -18,3 +18,14 @@ t.test('each key and value is hidden before it is escaped (log.md 5.10)', async 
     error: { name: 'Error', message: '$KEY', stack: '$KEY' },
   })
 })
+
+t.test('a credential is masked by its key, at any depth (log.md 5.11)', async (t) => {
+  const field = (key, value) => (key === 'token' ? '[hidden]' : value)
+  const mask = Object.assign((text) => text, { field })
+  const fields = { token: { id: 1 }, list: [new Map([['token', 7]])], tokenCount: 2 }
+  t.strictSame(JSON.parse(convertedJsonFor(fields, mask)), {
+    token: '[hidden]',
+    list: [{ token: '[hidden]' }],
+    tokenCount: 2,
+  })
+})

@@ -5,6 +5,7 @@ import { lstat, open, readdir, realpath, stat } from 'node:fs/promises'
 import { dirname, join, sep } from 'node:path'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { closeAfter } from '../../../src/base/disk-helpers.ts'
+import { decodeLeniently } from '../../../src/base/text-encoding.ts'
 import { beginsAsPrivateKey, KEY_HEAD_BYTES } from '../../../src/node/security/private-keys.ts'
 
 /** A state folder has both files, unless its user has deleted one. */
@@ -51,7 +52,7 @@ export class SecretFiles {
     const { keyFile } = this.#own
     const isOwnKey = keyFile !== undefined && (await isSameFile(keyFile, stats))
     if (isOwnKey || beginsAsPrivateKey(head)) return 'it is a private key'
-    return LINK_WITH_TOKEN.test(String(head)) ? 'it has the token of a page' : undefined
+    return LINK_WITH_TOKEN.test(decodeLeniently(head)) ? 'it has the token of a page' : undefined
   }
 
   /** The node's state folder, if the file is in it or has a link there. */
@@ -102,7 +103,7 @@ async function isSameFile(path: string, { dev, ino }: Stats): Promise<boolean> {
   return other?.dev === dev && other.ino === ino
 }
 
-function headOf(path: string): Promise<Buffer> {
+function headOf(path: string): Promise<Uint8Array> {
   return closeAfter(open(path), async (file) => {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(KEY_HEAD_BYTES))
     return buffer.subarray(0, bytesRead)

@@ -46,7 +46,7 @@ t.test('each option has its documented default', async (t) => {
     lonelyAfterMs: 10_000,
     copy: false,
     trace: undefined,
-    log: { level: 'off', publish: true },
+    log: { level: 'off', publish: true, readable: [] },
     overflow: new Map(),
     limits: {
       peersMax: 1_024,

@@ -1,0 +1,115 @@
+/** Credentials stay out of records and problems (log.md 5.10 and 5.11). */
+
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { inspect } from 'node:util'
+import t from 'tap'
+import { jsonFor } from '../../../../protocol/log/fields.ts'
+import { Credentials } from '../../../../src/base/credentials.ts'
+import { hideOwnSecrets, withoutOwnSecrets } from '../../../../src/base/secret-redaction.ts'
+import { createLyre } from '../../../../src/index.ts'
+import { Problems } from '../../../../src/node/reporting/problems.ts'
+
+const create = (log = {}) => createLyre({ interface: '127.0.0.1', log })
+
+/** The text and the fields that a call of log() gives. */
+function recordOf(lyre, ...values) {
+  let record = ''
+  const take = ({ text, fields }) => {
+    record = `${text} ${jsonFor(fields)}`
+  }
+  subscribe('lyre:text', take)
+  lyre.log('error', ...values)
+  unsubscribe('lyre:text', take)
+  return record
+}
+
+t.test(
+  'the credentials in the error of an HTTP client are masked, and the rest stays',
+  async (t) => {
+    const config = {
+      url: 'https://pi:LEAK@cloud.example/up?access_token=LEAK&page=2',
+      headers: { Authorization: 'Bearer LEAK', 'X-API-Key': 'LEAK', 'set-cookie': ['a=LEAK'] },
+      auth: { username: 'ada', password: 'LEAK' },
+      data: JSON.stringify({ user: 'ada', password: 'a "LEAK', tokenCount: 7 }),
+    }
+    const request = {
+      auth: 'ada:LEAK',
+      _header: 'GET / HTTP/1.1\r\nCookie: a=LEAK; b=LEAK\r\nHost: pi\r\n\r\n',
+      rawHeaders: ['Host', 'pi', 'Authorization', 'LEAK'],
+      more: new Map([['refreshToken', 'LEAK']]),
+      broker: new URL('mqtt://pi:LEAK@broker.example'),
+    }
+    const error = Object.assign(new Error('the cloud said 401'), { config, request })
+
+    const lyre = create()
+    for (const values of [
+      [error],
+      ['failed', { error }],
+      [config],
+      ['%j', config, config],
+      [JSON.stringify(config)],
+      [inspect(config)],
+      ['sent /up?token=%s', 'LEAK'],
+      ['form', { data: 'password=LEAK&user=ada' }],
+      ['flat', { token: 'LEAK' }],
+    ]) {
+      t.notMatch(recordOf(lyre, ...values), 'LEAK')
+    }
+    for (const part of ['the cloud said 401', 'cloud.example/up', 'page=2', 'ada', 'Host: pi'])
+      t.match(recordOf(lyre, error), part)
+    t.equal(config.auth.password, 'LEAK')
+  },
+)
+
+t.test('other names, and sentences about credentials, stay', async (t) => {
+  const fields = { tokenCount: 7, password: false, wrong: ['password', 'email'], auth: 'basic' }
+  t.equal(recordOf(create(), 'ok', fields), `ok ${JSON.stringify(fields)}`)
+  for (const text of [
+    'token: expired, and the password is too short',
+    'see http://pi:8080/@ada, http://[::1]:80/a@b and http://pi:80?to=a@b',
+    '?max_token=5&next-token=6',
+    "Unexpected token: '<'",
+  ]) {
+    t.equal(new Credentials().maskText(text), text)
+  }
+})
+
+t.test('the password of a URL may have any character', async (t) => {
+  for (const password of ['p@ss', 'a/b#c', 'a:b', '1234'])
+    t.equal(new Credentials().maskText(`amqp://:${password}@pi/a`), 'amqp://:[hidden]@pi/a')
+})
+
+t.test('a problem has no credential', async (t) => {
+  const lyre = create()
+  Problems.of(lyre).raise(lyre, 'loop-failing', 'cannot reach mqtt://pi:LEAK@broker?password=LEAK')
+  t.match(lyre.problems()[0].text, 'mqtt://pi:[hidden]@broker?password=[hidden]')
+})
+
+t.test('a variable is secret by its name, unless it is short or a path', async (t) => {
+  t.teardown(() => hideOwnSecrets({}))
+  for (const [name, value, isSecret] of [
+    ['TOKEN', 'made-up-1', true],
+    ['CLOUD_API_KEY', 'made-up-1', true],
+    ['AWS_SECRET', '/Jalr7XUtnFEMI/K7MDENG/bPxRfiCYz3Qw9KEYa', true],
+    ['DB_PASSWORD', 'made-up', false],
+    ['TOKEN_URL', 'made-up-1', false],
+    ['MYTOKEN', 'made-up-1', false],
+    ['DB_PASSWORD', '/run/secrets/db', false],
+    ['DB_PASSWORD', 'secrets/db.txt', false],
+    ['DB_PASSWORD', 'C:\\secrets\\db', false],
+  ]) {
+    hideOwnSecrets({ [name]: value })
+    t.equal(withoutOwnSecrets(value), isSecret ? `$${name}` : value, `${name}=${value}`)
+  }
+})
+
+t.test('the option keeps fields and variables readable', async (t) => {
+  Object.assign(process.env, { TEAM_TOKEN: 'the-red-one', CLOUD_TOKEN: 'made-up-1' })
+  const values = ['the-red-one made-up-1', { token: 7, password: 'made-up-1', secret: 'x' }]
+  t.equal(
+    recordOf(create({ readable: ['token', 'TEAM_TOKEN'] }), ...values),
+    'the-red-one $CLOUD_TOKEN {"token":7,"password":"$CLOUD_TOKEN","secret":"[hidden]"}',
+  )
+  t.match(recordOf(create(), ...values), '"token":"[hidden]"')
+  t.throws(() => create({ readable: 'token' }), /log.readable has to be a list of names/)
+})
