@@ -161,7 +161,7 @@ export class Runner {
     }
     const schema = optionsOf(served.service, call.method).arguments
     try {
-      if (handlerOf(served.handlers, call.method) === undefined) {
+      if (handlerOf(served, call.method) === undefined) {
         this.#failures.reportUnknown(call, peer)
         this.#reject(call, noMethod(call.service, call.method))
         return

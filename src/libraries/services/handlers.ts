@@ -50,6 +50,22 @@ export interface ServedService extends ServeOptions {
 
 type AnyHandler = (...args: readonly unknown[]) => unknown
 
+/** The class EventEmitter defines all of these, in Node.js and in the packages that imitate it. */
+const EMITTER_CORE = ['emit', 'on', 'removeListener', 'removeAllListeners', 'listeners']
+const EMITTER_METHODS: ReadonlySet<string> = /* @__PURE__ */ new Set([
+  ...EMITTER_CORE,
+  'addListener',
+  'eventNames',
+  'getMaxListeners',
+  'listenerCount',
+  'off',
+  'once',
+  'prependListener',
+  'prependOnceListener',
+  'rawListeners',
+  'setMaxListeners',
+])
+
 /** @throws UsageError if serve() got something wrong. */
 export function checkServed({ service, handlers, onError }: ServedService): void {
   checkService(service)
@@ -64,7 +80,8 @@ export function checkServed({ service, handlers, onError }: ServedService): void
 /**
  * The names of the methods that peers can call, as far as the object and the definition show them.
  */
-export function methodsOf({ service, handlers }: ServedService): string[] {
+export function methodsOf(served: ServedService): string[] {
+  const { service, handlers } = served
   const names = new Set<string>(Object.keys(service.methods))
   for (
     let at = handlers;
@@ -75,18 +92,25 @@ export function methodsOf({ service, handlers }: ServedService): string[] {
       if (typeof value === 'function') names.add(name)
     }
   }
-  return [...names].filter((name) => handlerOf(handlers, name) !== undefined).sort()
+  return [...names].filter((name) => handlerOf(served, name) !== undefined).sort()
 }
 
-/** Whether peers could call the methods of an EventEmitter, of Node.js or of a package. */
-export function isEmitter(handlers: object): boolean {
-  return ['emit', 'on', 'removeListener'].every((name) => handlerOf(handlers, name) !== undefined)
+/** Whether a method comes from EventEmitter itself, and not from a class that extends it. */
+function isOfEmitter(handlers: object, method: string): boolean {
+  if (!EMITTER_METHODS.has(method)) return false
+  let owner = handlers
+  while (owner !== null && !Object.hasOwn(owner, method)) owner = Object.getPrototypeOf(owner)
+  return owner !== null && EMITTER_CORE.every((name) => Object.hasOwn(owner, name))
 }
 
 /** The handler of a method, whose name may come from a peer. */
-export function handlerOf(handlers: object, method: string): AnyHandler | undefined {
+export function handlerOf(
+  { service, handlers }: ServedService,
+  method: string,
+): AnyHandler | undefined {
+  if (service.isComplete && !Object.hasOwn(service.methods, method)) return undefined
   // Every object has methods such as toString(), which are not for peers.
-  if (method in Object.prototype) return undefined
+  if (method in Object.prototype || isOfEmitter(handlers, method)) return undefined
   const handler = (handlers as Readonly<Record<string, unknown>>)[method]
   return typeof handler === 'function' ? (handler as AnyHandler) : undefined
 }
@@ -101,7 +125,7 @@ export function invoke(
   { args, context }: { readonly args: unknown; readonly context: CallContext },
 ): unknown {
   const { service, handlers } = served
-  const handler = handlerOf(handlers, method)
+  const handler = handlerOf(served, method)
   if (handler === undefined) throw noMethod(service.name, method)
   return served.contexts.run(context, () => handler.apply(handlers, args as unknown[]))
 }

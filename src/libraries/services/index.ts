@@ -4,15 +4,8 @@
  */
 
 import { createAsyncStore } from '../../host/system/async-store.ts'
-import {
-  copyOptions,
-  type Lyre,
-  UsageError,
-  usageWarningsOf,
-  warnOfUnknownOptions,
-} from '../kit.ts'
+import { copyOptions, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
-import { isEmitter } from './handlers.ts'
 import { type Implementation, type Serving, startServing } from './serve.ts'
 import type { ServiceDefinition } from './service.ts'
 
@@ -63,7 +56,8 @@ const contexts: ContextStore = createAsyncStore<CallContext>()
 /**
  * Lets peers call the methods of `handlers`. This also works before start(), and lasts until you
  * call close() of the result.
- * @param handlers all their methods can be called, also those that the interface does not have.
+ * @param handlers with inferService(), peers can call the methods that it lists. With
+ *   defineService(), they can call all, except those inherited from EventEmitter.
  * @throws UsageError if this node serves the service already, or 1,024 others.
  */
 export function serve<Methods extends object, Called extends object = Methods>(
@@ -74,12 +68,7 @@ export function serve<Methods extends object, Called extends object = Methods>(
 ): Serving {
   warnOfUnknownOptions(lyre, 'serve()', options, { onError: true })
   const { onError } = copyOptions(options, { onError: true })
-  const serving = startServing(lyre, { service, handlers, onError, contexts })
-  if (isEmitter(handlers)) {
-    const text = `the service ${service.name} is an EventEmitter, so each peer can call its emit() and removeAllListeners(): serve an object with only the methods that peers need`
-    usageWarningsOf(lyre).warnOfCall('emitter-served', text, serve)
-  }
-  return serving
+  return startServing(lyre, { service, handlers, onError, contexts })
 }
 
 /**

@@ -30,6 +30,8 @@ import type {
 export interface ServiceDefinition<Methods extends object, Served extends object = Methods> {
   readonly name: string
   readonly methods: { readonly [Name in keyof Methods]?: MethodOptions }
+  /** Whether peers can call only the methods in `methods`, as with inferService(). */
+  readonly isComplete?: boolean
   /** Only for the compiler. */
   readonly '~methods'?: Methods
   /** Only for the compiler. */
@@ -57,7 +59,7 @@ export function defineService<Methods extends object>(
 /**
  * Defines a service whose types follow from its validators:
  * `inferService('door', { open: { arguments: z.tuple([z.string()]), result: z.boolean() } })`.
- * @param methods all methods of the service, with their options.
+ * @param methods all methods of the service, with their options. Peers can call no others.
  * @throws UsageError if the name is wrong.
  */
 export function inferService<Schemas extends ServiceSchemas<Schemas>>(
@@ -69,7 +71,7 @@ export function inferService<Schemas extends ServiceSchemas<Schemas>>(
       'inferService() takes a name, and an object with the options of each method',
     )
   }
-  return define(name, methods, INFERRED_OPTIONS)
+  return { ...define(name, methods, INFERRED_OPTIONS), isComplete: true }
 }
 
 function define<Methods extends object, Served extends object>(

@@ -528,11 +528,6 @@ interface Codes {
    * @see docs/reference/api.md#traps
    */
   'group-wildcard': Code<'event'>
-  /**
-   * Peers can call `emit()` of a served object.
-   * @see docs/reference/api.md#traps
-   */
-  'emitter-served': Code<'event'>
 
   // Interfaces and discovery.
 

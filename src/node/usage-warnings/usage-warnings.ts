@@ -19,7 +19,6 @@ const USAGE_WARNING_CODES = [
   'peer-undefined',
   'group-wildcard',
   'loop-unawaited',
-  'emitter-served',
   'date-as-string',
   'feed-unfetched',
   'entry-failed',

@@ -1,6 +1,6 @@
 /** The warnings of traps. Each names its line in this file, and a correct program gets none. */
 
-import { EventEmitter, on, once } from 'node:events'
+import { on, once } from 'node:events'
 import t from 'tap'
 import { openFeed } from '../../../../src/libraries/feeds/index.ts'
 import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
@@ -177,11 +177,6 @@ for (const [code, wrong, right] of [
   ['group-wildcard', (lyre) => lyre.join('orders.>'), (lyre) => lyre.join('a->b')],
   ['group-wildcard', (lyre) => lyre.join('a/**'), (lyre) => lyre.join('a*b')],
   ['level-unknown', (lyre) => lyre.log('loud', 'x'), (lyre) => lyre.log('warn', 'x')],
-  [
-    'emitter-served',
-    (lyre) => serve(lyre, store, new EventEmitter()).close(),
-    (lyre) => serve(lyre, store, { emit() {}, on() {} }).close(),
-  ],
 ]) {
   t.test(`${wrong} warns once of ${code}`, async (t) => {
     const { simulation, lyre, codes } = await begin(t)
