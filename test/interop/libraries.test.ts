@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { createLyre, type Lyre } from '../../src/index.ts'
+import { createLyre, createNetworkKey, type Lyre } from '../../src/index.ts'
 import { openFeed } from '../../src/libraries/feeds/index.ts'
 import { deploy, type Offer, offers, publish, updates } from '../../src/libraries/files/index.ts'
 import { vote, whileLeader } from '../../src/libraries/leaders/index.ts'
@@ -32,8 +32,13 @@ interface Box {
 }
 
 /** Starts a node of each version, with its functions and a state folder. */
-async function startBoth(t: Test, first: Version, second: Version) {
-  const network = { interface: '127.0.0.1', beaconPort: await freePort(), beaconIntervalMs: 100 }
+async function startBoth(t: Test, first: Version, second: Version, networkKey?: string) {
+  const network = {
+    networkKey,
+    interface: '127.0.0.1',
+    beaconPort: await freePort(),
+    beaconIntervalMs: 100,
+  }
   const folder = mkdtempSync(join(tmpdir(), 'lyre-libraries-'))
   const nodes: Lyre[] = []
   t.teardown(async () => {
@@ -146,7 +151,8 @@ t.test('a former node reads and extends a feed that a crash has left with paddin
 })
 
 t.test('a deploy reaches a former machine', async (t) => {
-  const { one: old, other: laptop, folder } = await startBoth(t, 'former', 'current')
+  const key = (await createNetworkKey()).format()
+  const { one: old, other: laptop, folder } = await startBoth(t, 'former', 'current', key)
   const pi = laptop.lyre.createSibling({ name: 'pi' })
   t.teardown(() => pi.stop())
   for (const { lyre, updates } of [old, { ...current, lyre: pi }]) {

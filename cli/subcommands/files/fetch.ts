@@ -56,7 +56,10 @@ export function declare(subcommand: Subcommand): void {
     .option('--watch', 'also get what is offered later, and serve it, until Ctrl-C')
     .option('--overwrite', 'replace files that have other content')
     .option('--delete', 'remove the files of earlier versions that the new one lacks')
-    .option('--atomic', 'all or nothing: show a version only when it is complete')
+    .option(
+      '--atomic',
+      'all or nothing: show a version only when it is complete; with --watch, needs a sealed network',
+    )
     .option(
       '--then <command>',
       'all or nothing, and roll back if this command fails; needs a sealed network',

@@ -169,7 +169,7 @@ function offerList(lyre: Lyre): List<Offer> {
  * Keeps a folder at the latest version of the offers in a group. A version becomes visible
  * atomically once it is complete, and the previous one is kept. This node joins the group. A trial
  * that a crash has interrupted is repeated at once.
- * @throws UsageError if an option is wrong, or if there is a `trial` and the network is not sealed.
+ * @throws UsageError if an option is wrong, or the network is not sealed.
  */
 export function updates(lyre: Lyre, group: string, options: UpdateOptions): Updates {
   checkNode(lyre, 'updates()')

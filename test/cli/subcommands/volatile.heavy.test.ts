@@ -15,7 +15,9 @@ t.test(
   async (t) => {
     const app = t.testdir({ main: 'one' })
     const ram = folderInMemory(t)
-    const node = ['--group', 'G', ...(await network())]
+    const key = ['--key', join(folderInMemory(t), 'key')]
+    await lyre(['secure', ...key])
+    const node = ['--group', 'G', ...key, ...(await network())]
     const fetch = (name: string, ...flags: string[]) =>
       callCommand(t, [
         'fetch',

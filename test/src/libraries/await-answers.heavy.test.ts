@@ -14,8 +14,10 @@ async function arrive(t, prepare, links = {}) {
   const simulation = new Simulation({ seed: 1, links })
   t.teardown(() => simulation.stop())
   const until = (promise) => simulation.runUntil(promise, { timeoutMs: 120_000 })
+  // Only the updates need a key.
+  const networkKey = prepare === share && (await simulation.createNetworkKey())
   const [door, witness, laptop] = ['door', 'witness', 'laptop'].map((name) =>
-    simulation.createLyre({ name, state: '/state' }),
+    simulation.createLyre({ name, state: '/state', networkKey }),
   )
   await until(Promise.all([door.start(), witness.start()]))
   const prepared = await until(prepare(door, simulation))

@@ -37,6 +37,7 @@ import { orAbsent, targetAt } from './fs-helpers.ts'
 import type { KeptFacts } from './kept-version-facts.ts'
 import { readKeptFacts } from './kept-version-facts.ts'
 import { UPDATE_OPTIONS, type Update, type UpdateOptions } from './options.ts'
+import { checkSealed } from './sealed-network.ts'
 import { UpdatesStatus } from './status.ts'
 import { Updater } from './updater.ts'
 import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './version-store.ts'
@@ -485,7 +486,7 @@ function followerOf({ updaters }: Run, offer: Offer): Updater | undefined {
 
 function check(lyre: Lyre, options: UpdateOptions | undefined): void {
   warnOfUnknownOptions(lyre, 'updates()', options, UPDATE_OPTIONS)
-  const { to, trial, check, trialMs = 1, probationMs = 0 } = options ?? {}
+  const { to, trialMs = 1, probationMs = 0 } = options ?? {}
   if (typeof to !== 'string' || to === '') {
     throw new UsageError('updates() needs the option to, a folder')
   }
@@ -501,9 +502,5 @@ function check(lyre: Lyre, options: UpdateOptions | undefined): void {
   checkInteger('programGid', options?.programGid ?? 0, { min: 0, max: 2 ** 32 - 2 })
   checkNumber('trialMs', trialMs, { min: 1, max: TRIAL_MS_MAX })
   checkNumber('probationMs', probationMs, { min: 0, max: PROBATION_MS_MAX })
-  if ((trial ?? check) !== undefined && !lyre.isSealed) {
-    throw new UsageError(
-      `${trial ? 'a trial (--then)' : 'a check (--check)'} needs a sealed network, because anybody can offer files in an open one: run lyre secure, or set networkKey (--key)`,
-    )
-  }
+  checkSealed(lyre, options as UpdateOptions)
 }

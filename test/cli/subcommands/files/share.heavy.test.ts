@@ -118,12 +118,22 @@ t.test('the table also lists a fleet that is done', async (t) => {
 t.test('the way back to the version that a machine has kept ends with 0', async (t) => {
   const files = { one: { app: { a: '1' } }, two: { app: { b: '2' } }, to: { app: { b: 'mine' } } }
   const folder = t.testdir(files)
-  const node = ['--group', 'G', ...(await network())]
+  await lyre(['secure', '--key', join(folder, 'key')])
+  const node = ['--group', 'G', '--key', join(folder, 'key'), ...(await network())]
   const flags = ['--to', join(folder, 'to'), '--name', 'ada', '--watch', '--atomic']
   callCommand(t, ['fetch', ...flags, ...node])
   const deploy = async (version: string) =>
     (await lyre(['share', join(folder, version, 'app'), '--expect', 'ada', ...node])).code
   t.same([await deploy('one'), await deploy('two'), await deploy('one')], [0, 1, 0])
+})
+
+t.test('in an open network, --atomic fetches once, but does not watch', async (t) => {
+  const folder = t.testdir({ app: { main: '1' } })
+  const node = ['--group', 'G', ...(await network())]
+  const fetch = ['fetch', '--to', join(folder, 'to'), '--atomic', ...node]
+  t.match(await lyre([...fetch, '--watch']), { code: 2, errors: /needs a sealed network/ })
+  callCommand(t, ['share', join(folder, 'app'), ...node])
+  t.match(await lyre(fetch), { code: 0 })
 })
 
 t.test('--wait ends the wait for a machine that is missing', async (t) => {

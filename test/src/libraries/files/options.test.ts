@@ -1,11 +1,19 @@
 /** Options of files: misspelt ones, wrong ones, and instances of classes. */
 
 import t from 'tap'
+import { createNetworkKey } from '../../../../src/index.ts'
 import { offers, publish, updates } from '../../../../src/libraries/files/index.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
+/** Updates need a sealed network. */
+const networkKey = await createNetworkKey()
+
 t.test('each function warns of an unknown option, and does its work', async (t) => {
-  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const { simulation, nodes } = await startNodes(
+    t,
+    { name: 'ada', networkKey },
+    { name: 'bob', networkKey },
+  )
   const [ada, bob] = nodes
   simulation.disk(ada).writeFile('/a', 'a')
   simulation.disk(bob).writeFile('/b', 'b')
@@ -36,7 +44,11 @@ t.test('each function warns of an unknown option, and does its work', async (t) 
 
 /** ada has the folder /app, and bob knows the offer of it. */
 async function startOffer(t, options) {
-  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const { simulation, nodes } = await startNodes(
+    t,
+    { name: 'ada', networkKey },
+    { name: 'bob', networkKey },
+  )
   const [ada, bob] = nodes
   for (const name of ['main', '.env']) simulation.disk(ada).writeFile(`/app/${name}`, name)
   await simulation.runUntil(publish(ada, 'G', ['/app'], options))

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import t from 'tap'
+import { createNetworkKey } from '../../../../src/index.ts'
 import { createStore } from '../../../../src/libraries/files/file-store.ts'
 import { offers, updates } from '../../../../src/libraries/files/index.ts'
 import { internalsOfOffer } from '../../../../src/libraries/files/offer.ts'
@@ -9,6 +10,9 @@ import { Share } from '../../../../src/libraries/files/share.ts'
 import { failure } from '../../../support/files.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
+
+/** Updates need a sealed network. */
+const networkKey = await createNetworkKey()
 
 const sha256 = (bytes) => createHash('sha256').update(bytes).digest()
 const namesOf = (entries) => entries.map(({ name }) => name)
@@ -18,7 +22,11 @@ const namesOf = (entries) => entries.map(({ name }) => name)
  * looks at entries.
  */
 async function start(t, files) {
-  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const { simulation, nodes } = await startNodes(
+    t,
+    { name: 'ada', networkKey },
+    { name: 'bob', networkKey },
+  )
   const [ada, bob] = nodes
   for (const path of files) simulation.disk(ada).writeFile(path, path)
 

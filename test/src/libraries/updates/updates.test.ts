@@ -324,12 +324,13 @@ t.test('a damaged state does not cost the visible version', async (t) => {
   t.same(fleet.tried, ['one', 'broken', 'back to one'])
 })
 
-t.test('wrong options and a trial in an open network are refused', async (t) => {
+t.test('wrong options and updates in an open network are refused', async (t) => {
   const lyre = new Simulation({ seed: 1 }).createLyre()
   const call = (options) => () => updates(lyre, 'G', options)
   t.throws(call(undefined), /needs the option to/)
   t.throws(call({ to: 'a', trial: 'npm test' }), /trial has to be a function/)
   t.throws(call({ to: 'a', trialMs: 0 }), /trialMs has to be/)
+  t.throws(call({ to: 'a' }), /needs a sealed network/)
   t.throws(call({ to: 'a', trial() {} }), /needs a sealed network/)
   t.same(lyre.ownGroups(), [])
 })

@@ -1,7 +1,9 @@
 import t from 'tap'
 import { encodeLog } from '../../../../protocol/log/log.ts'
 import { NetworkError } from '../../../../src/errors.ts'
+import { createNetworkKey } from '../../../../src/index.ts'
 import { LogReceiver } from '../../../../src/node/log/log-receiver.ts'
+import { Membership } from '../../../../src/node/security/membership.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { entryOf, NODE, PEER } from '../../../support/log.ts'
 import { AT, announce, nodeAt, PORT, receiverOf, senderOf } from '../../../support/log-world.ts'
@@ -84,6 +86,20 @@ t.test('a changed level applies to connected nodes', async (t) => {
   await world.settle()
   await say('then')
   t.strictSame(lines().slice(3), ['then 1'])
+  await Promise.all([world.settle(), receiver.stop(), sender.stop()])
+})
+
+t.test('a receiver with a key accepts nothing in the clear', async (t) => {
+  const world = new World()
+  const membership = new Membership(world.host(), await createNetworkKey())
+  await membership.prepare()
+  const { receiver, events } = await receiverOf(world, { membership })
+  const sender = senderOf(world)
+  announce(sender)
+  sender.log(entryOf('forged', { level: 1 }))
+  await world.advance(1_000)
+  t.strictSame([events, receiver.diagnostics().nodes], [[], []])
+  t.notSame(receiver.diagnostics().counters, {}, 'the sender has tried')
   await Promise.all([world.settle(), receiver.stop(), sender.stop()])
 })
 

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import type { Disk } from '../../../../src/host/host.ts'
+import { createNetworkKey } from '../../../../src/index.ts'
 import { updates } from '../../../../src/libraries/files/index.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
@@ -52,7 +53,7 @@ t.test('the folder of a library can be in memory while the state folder is not',
 })
 
 t.test('updates in memory are a problem until they end', async (t) => {
-  const { lyre, settle } = setUp({})
+  const { lyre, settle } = setUp({ networkKey: await createNetworkKey() })
   const running = updates(lyre, 'G', { to: '/ram/opt' })
   t.strictSame(await settle(lyre.start()), ['disk-volatile /ram/opt'])
   t.strictSame(await settle(running.close()), [])
