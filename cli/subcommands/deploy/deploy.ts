@@ -56,6 +56,7 @@ const SILENCE_MS = 5_000
 interface DeploySettings extends ProjectFlags {
   /** The name of the offer. */
   readonly as?: string
+  readonly allowSecrets?: true
   readonly notData?: readonly string[]
   /**
    * Whether to send the application's packages too. If undefined, they are sent when a machine asks
@@ -82,6 +83,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--data <path>', 'a file or folder in it that all versions share', listed)
     .option('--not-data <path>', 'one that an earlier --data has named by mistake', listed)
     .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
+    .option('--allow-secrets', 'in an open network, also send .env, .git, .npmrc and private keys')
     .option('--packages', 'also send its packages (default: if a machine asks for them)')
     .option('--without-packages', 'send only the folder')
     .option('--without-node', 'accept a program that no longer keeps a node')
@@ -297,6 +299,7 @@ function versionOptions(
     name: project?.name ?? settings.as,
     folderName: project?.name,
     exclude,
+    allowSecrets: settings.allowSecrets,
     data,
     notData,
     packages: settings.withoutPackages ? false : settings.packages,
@@ -330,6 +333,7 @@ function checkFileFlags(settings: DeploySettings): void {
     throw new UsageError('leave out either --packages or --without-packages')
   const forFiles = {
     '--exclude': exclude,
+    '--allow-secrets': settings.allowSecrets,
     '--data': data,
     '--not-data': notData,
     '--packages': settings.packages,

@@ -38,6 +38,7 @@ const WAIT_MS = 600_000
 interface ShareSettings extends NodeSettings, Goal {
   /** Patterns as in .gitignore. */
   readonly exclude?: readonly string[]
+  readonly allowSecrets?: true
   /** The name of the offer. */
   readonly as?: string
 }
@@ -49,6 +50,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--group <group>', 'offer them to this group', (group: string) => [parseText(group)])
     .option('--as <name>', 'its name; a later offer with this name replaces it', parseText)
     .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
+    .option('--allow-secrets', 'also offer .env, .git, .npmrc and private keys in folders')
     .option('--count <n>', 'end when this many peers have everything', integer(1))
     .option(
       '--expect <peers>',
@@ -82,7 +84,7 @@ function share(
   io: ProcessIo,
   patterns: readonly string[],
 ): Promise<number> {
-  const { group: [group] = [], name = defaultName(), as, exclude } = settings
+  const { group: [group] = [], name = defaultName(), as, exclude, allowSecrets } = settings
   const { count, expect, wait = expect && WAIT_MS } = settings
   const goal = { count, expect: expect && [...new Set(expect)], wait }
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
@@ -103,9 +105,8 @@ function share(
 
     if (lyre.device !== undefined) await syncDeviceList(visit)
     const { onProgress, clear } = showReading(visit)
-    share = await publish(lyre, group, paths, { signal, name: as, exclude, onProgress }).finally(
-      clear,
-    )
+    const how = { signal, name: as, exclude, allowSecrets, onProgress }
+    share = await publish(lyre, group, paths, how).finally(clear)
     await lyre.start({ signal })
 
     const report = new FleetReport(visit, share)

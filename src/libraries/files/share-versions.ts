@@ -15,6 +15,7 @@ import {
 } from '../kit.ts'
 import { titleOf } from './display-names.ts'
 import type { FileStore } from './file-store.ts'
+import { refuseSecrets, SecretsError } from './secret-entries.ts'
 import { type Reading, type ReadOptions, type Snapshot, SourceReader } from './source-reader.ts'
 import { type Listing, leaveOut, type SourceEntry, type SourceTree } from './source-tree.ts'
 import { SourceEvents } from './source-watcher.ts'
@@ -45,6 +46,7 @@ const UNWATCHED_SHARE = 0.05
 const SOON_SHARE = 0.5
 /** The version of an entry that does not exist. */
 const GONE = 'gone'
+const SECRETS_TOPIC = 'secrets'
 
 /** The callbacks for the versions after the first. */
 export interface VersionHandlers {
@@ -66,6 +68,7 @@ export class ShareVersions {
   readonly #sourceReader: SourceReader
   readonly #events: SourceEvents
   readonly #handlers: VersionHandlers
+  readonly #allowsSecrets: boolean
   readonly #changes = new ChangeDebouncer()
   /** The result of the last scan. */
   #seen: Listing = new Map()
@@ -84,13 +87,20 @@ export class ShareVersions {
   /** Whether the last scan found a change that the watchers had not reported. */
   #hasMissedChange = false
 
-  constructor(scope: Scope, store: FileStore, tree: SourceTree, handlers: VersionHandlers) {
+  constructor(
+    scope: Scope,
+    store: FileStore,
+    tree: SourceTree,
+    handlers: VersionHandlers,
+    allowsSecrets: boolean,
+  ) {
     this.#scope = scope
     this.#store = store
     this.#clock = scope.lyre.clock
     this.#timer = scope.timer(() => void this.#step())
     this.#tree = tree
     this.#handlers = handlers
+    this.#allowsSecrets = allowsSecrets
     this.#sourceReader = new SourceReader(store)
     this.#events = new SourceEvents(store, tree, () => {
       this.#isTouched = true
@@ -109,7 +119,7 @@ export class ShareVersions {
 
   /**
    * Reads all files for the first time.
-   * @throws UsageError if there is nothing to offer; the signal's reason.
+   * @throws UsageError if there is nothing to offer, or a secret; the signal's reason.
    */
   async first(options: ReadOptions): Promise<Snapshot> {
     for (let attempt = 1; ; attempt++) {
@@ -182,6 +192,7 @@ export class ShareVersions {
       if (signal.aborted) return
       this.#changes.handleOffered()
       this.#handlers.onProblem(error)
+      if (error instanceof SecretsError) this.#reportSecrets(error)
     } finally {
       this.#isBusy = false
       this.#plan()
@@ -266,6 +277,8 @@ export class ShareVersions {
     const entries = reading.entries.map((entry) =>
       changed.has(entry.name) ? (stable.get(entry.name) ?? entry) : entry,
     )
+    if (!this.#allowsSecrets) refuseSecrets({ ...reading, entries })
+    this.#scope.clear('offer-outdated', SECRETS_TOPIC)
     return this.#sourceReader.describe({ ...reading, entries })
   }
 
@@ -326,8 +339,14 @@ export class ShareVersions {
     const names = stable === this.#seen ? [] : differences(this.#seen, stable)
     const [subject] = names
     const text = `the offer is out of date for ${subject}${andMore(names.length - 1)}, because a file is shared only when it has stopped changing: share finished files, exclude it, or send readings as a feed`
-    if (subject === undefined) this.#scope.settle('offer-outdated')
+    if (subject === undefined) this.#scope.settle('offer-outdated', '')
     else this.#scope.note('offer-outdated', text, { subject, topic: '' })
+  }
+
+  /** The problem lasts until a version is made again. */
+  #reportSecrets({ message }: SecretsError): void {
+    const text = `the offer stays at its last version, because ${message}`
+    this.#scope.note('offer-outdated', text, { subject: this.title, topic: SECRETS_TOPIC })
   }
 
   #warnOfWatching(): void {

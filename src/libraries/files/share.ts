@@ -26,7 +26,7 @@ import { type FleetMember, FleetView } from './fleet-view.ts'
 import { type FilesHub, filesOf } from './hub.ts'
 import { OwnSeries } from './series-id.ts'
 import type { Holder, Holding } from './served-version.ts'
-import { ShareVersions } from './share-versions.ts'
+import { ShareVersions, type VersionHandlers } from './share-versions.ts'
 import { EmptyShareError, type ReadProgress, type Snapshot } from './source-reader.ts'
 import { SourceTree } from './source-tree.ts'
 import { rivalsOf, VersionOrder } from './version-order.ts'
@@ -43,6 +43,11 @@ export interface PublishOptions {
    * Entries that are not offered, as in a .gitignore in each shared folder: `['*.log', '/cache/']`.
    */
   readonly exclude?: readonly string[] | undefined
+  /**
+   * Also offers a `.env`, a `.git`, an `.npmrc` or a private key that is in a folder. Default:
+   * false, which refuses such a folder unless you exclude them.
+   */
+  readonly allowSecrets?: boolean | undefined
   /**
    * Accepts a folder that has no files yet. The offer then begins when the first file appears.
    * Default: false, because an unmounted disk also looks like an empty folder.
@@ -62,6 +67,7 @@ export interface PublishOptions {
 export const PUBLISH_OPTIONS: OptionNames<PublishOptions> = {
   name: true,
   exclude: true,
+  allowSecrets: true,
   mayBeEmpty: true,
   once: true,
   signal: true,
@@ -122,10 +128,12 @@ export class Share {
     })
 
     this.#tree = new SourceTree(disk, paths, options.exclude)
-    this.#versions = new ShareVersions(scope, disk, this.#tree, {
+    const handlers: VersionHandlers = {
       onVersion: (snapshot) => this.#offer(snapshot),
       onProblem: (error, warning) => this.#warn(error, warning),
-    })
+    }
+    const allowsSecrets = isOn(options.allowSecrets)
+    this.#versions = new ShareVersions(scope, disk, this.#tree, handlers, allowsSecrets)
     this.#options = options
   }
 

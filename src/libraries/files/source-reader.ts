@@ -19,7 +19,7 @@ import {
 } from '../../../protocol/files/files.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
 import { leavingLinks } from '../../../protocol/files/symlink-safety.ts'
-import { codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
+import { beginsAsPrivateKey, codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
 import { listOf } from './display-names.ts'
 import type { FileStore } from './file-store.ts'
 import { type Listing, leaveOut, reasonOf, type SourceEntry } from './source-tree.ts'
@@ -47,6 +47,8 @@ interface Read {
   readonly hashes: Uint8Array
   /** The file's content, if it is cached in memory. */
   readonly content: Uint8Array | undefined
+  /** Whether it begins as a private key. */
+  readonly isKey?: boolean
 }
 
 /** How much of the files has been read. */
@@ -67,6 +69,8 @@ export interface Reading {
   readonly entries: readonly SourceEntry[]
   /** The files that changed while they were read. */
   readonly changed: readonly SourceEntry[]
+  /** The names of the files that begin as a private key. */
+  readonly keys: ReadonlySet<string>
   /** Whether a read had a transient error, so that a retry may succeed even if no file changes. */
   readonly isProvisional: boolean
 }
@@ -147,7 +151,8 @@ export class SourceReader {
     for (const file of unread) if (file.bytes > PIECE_BYTES) await read(file)
 
     this.#reads = reads
-    return { entries: [...entries.values()], changed, isProvisional }
+    const keys = files.filter((file) => reads.get(keyOf(file))?.isKey).map(({ name }) => name)
+    return { entries: [...entries.values()], changed, keys: new Set(keys), isProvisional }
   }
 
   /**
@@ -220,18 +225,22 @@ export class SourceReader {
     const failed = (error: unknown) => ({ error })
     const hashes: Uint8Array[] = []
     let kept: Uint8Array | undefined
+    let isKey = false
     for (let offset = 0; offset < bytes; offset += PIECE_BYTES) {
       const size = Math.min(PIECE_BYTES, bytes - offset)
       const content = await store.read(path, offset, size).catch(failed)
       if ('error' in content) return content
       hashes.push(store.hash(content))
+      if (offset === 0) isKey = beginsAsPrivateKey(content)
       if (isKept) kept = content
       else store.release(content)
       report(content.length)
     }
     const after = await store.stat(path).catch(failed)
     if (after !== undefined && 'error' in after) return after
-    return after?.version === version ? { hashes: concatenate(hashes), content: kept } : undefined
+    return after?.version === version
+      ? { hashes: concatenate(hashes), content: kept, isKey }
+      : undefined
   }
 }
 

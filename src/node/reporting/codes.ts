@@ -352,7 +352,7 @@ interface Codes {
    */
   'offer-failed': Code<'status' | 'event', 'warning'>
   /**
-   * A shared file keeps changing, so its offer lacks it or is out of date.
+   * An offer is out of date, because a file keeps changing, or a secret has appeared in its folder.
    * @see docs/reference/files.md#what-is-offered
    */
   'offer-outdated': Code<'status', 'problem'>

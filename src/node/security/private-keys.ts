@@ -20,9 +20,9 @@ const PASTED_KEY = /^(["'\\]*#.*|[\w+/=\r\n-]+)$/
 /** The key of a device, or an invitation, with which a machine becomes one. */
 const JSON_KEY = /^\{\s*"lyre"\s*:\s*"(device|invitation)"/
 
-/** @param head the first KEY_HEAD_BYTES of a file, or all of a shorter one. */
+/** @param head at least the first KEY_HEAD_BYTES of a file, or all of a shorter one. */
 export function beginsAsPrivateKey(head: Uint8Array): boolean {
-  const text = decodeLeniently(head).trim()
+  const text = decodeLeniently(head.subarray(0, KEY_HEAD_BYTES)).trim()
   const content = text.replace(COMMENT, '').trimStart()
   if (PEM_START.test(content)) return PEM_KEY.test(content)
   if (JSON_KEY.test(content)) return true

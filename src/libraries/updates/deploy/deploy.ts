@@ -11,7 +11,7 @@ import { filesOf } from '../../files/hub.ts'
 import { usualSeries } from '../../files/series-id.ts'
 import { SourceReader } from '../../files/source-reader.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
-import { awaitAnswers, type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
+import { awaitAnswers, isOn, type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { dataOf } from './data-paths.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { Deployment, type DeploymentOptions, WAIT_MS } from './deployment.ts'
@@ -60,11 +60,13 @@ export async function runDeploy(
     await awaitAnswers(lyre, group, signal)
     signal.throwIfAborted()
 
+    const refusesSecrets = !lyre.isSealed && !isOn(order.allowSecrets)
+    const source = { ...order, refusesSecrets }
     let early: FolderSnapshot | undefined
     if (lyre.peersInGroup(group).length === 0) {
       // Read the folder before the long wait, in which the user may change it.
       if (folder !== undefined)
-        early = await takeSnapshot(store, sourceReader, { ...order, folder, signal })
+        early = await takeSnapshot(store, sourceReader, { ...source, folder, signal })
       await awaitMembers(scope, order)
     }
 
@@ -72,7 +74,7 @@ export async function runDeploy(
     const snapshot =
       folder === undefined
         ? undefined
-        : await snapshotForFleet(store, sourceReader, scope, { ...order, folder, name, early })
+        : await snapshotForFleet(store, sourceReader, scope, { ...source, folder, name, early })
     const history = new DeployHistory(hub, group, name, order.expect)
     history.refuseRival()
     const warn = (text: string): void => emitOfferWarning(scope, text)

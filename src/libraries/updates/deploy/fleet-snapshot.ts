@@ -23,6 +23,7 @@ interface Order extends DeployOptions {
   readonly group: string
   readonly name: string
   readonly folder: string
+  readonly refusesSecrets: boolean
   /** A snapshot from before the machines were known. It is used if they ask for nothing. */
   readonly early: FolderSnapshot | undefined
 }

@@ -50,6 +50,11 @@ export interface DeployOptions extends RolloutOptions {
   /** Entries that are not sent, as in a .gitignore in the folder: `['*.log', '/cache/']`. */
   readonly exclude?: readonly string[] | undefined
   /**
+   * Also sends a `.env`, a `.git`, an `.npmrc` or a private key in an open network, where anybody
+   * can fetch them. Default: false, which refuses such a folder there.
+   */
+  readonly allowSecrets?: boolean | undefined
+  /**
    * The paths in the folder that hold the data of the application, such as `['data/', 'shop.db']`.
    * All versions on a machine share them. Paths that earlier deploys have named stay data.
    */
@@ -88,6 +93,7 @@ export const DEPLOY_OPTIONS: OptionNames<DeployOptions> = {
   ...ROLLOUT_OPTIONS,
   folderName: true,
   exclude: true,
+  allowSecrets: true,
   data: true,
   notData: true,
   packages: true,

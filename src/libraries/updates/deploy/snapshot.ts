@@ -6,6 +6,7 @@ import type { VersionFacts } from '../../../../protocol/updates/facts.ts'
 import { listOf } from '../../files/display-names.ts'
 import { relativeTo } from '../../files/exclude-patterns.ts'
 import type { FileStore } from '../../files/file-store.ts'
+import { refuseSecrets } from '../../files/secret-entries.ts'
 import type { Snapshot, SourceReader } from '../../files/source-reader.ts'
 import type { SourceEntry } from '../../files/source-tree.ts'
 import { type Listing, SourceTree } from '../../files/source-tree.ts'
@@ -38,6 +39,14 @@ export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 
   readonly warnings: readonly string[]
 }
 
+/** What to read. */
+export interface SnapshotOptions extends DeployOptions {
+  readonly folder: string
+  readonly dates?: FileDates | undefined
+  /** Whether a secret in the folder is an error. */
+  readonly refusesSecrets?: boolean | undefined
+}
+
 /**
  * Reads and hashes a folder.
  * @param sourceReader caches hashes, so that a file from an earlier snapshot is not hashed again.
@@ -47,7 +56,7 @@ export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 
 export async function takeSnapshot(
   store: FileStore,
   sourceReader: SourceReader,
-  options: DeployOptions & { readonly folder: string; readonly dates?: FileDates | undefined },
+  options: SnapshotOptions,
 ): Promise<FolderSnapshot> {
   const { folder, signal, packages, exclude = [] } = options
   const name = store.nameOf(folder)
@@ -86,6 +95,7 @@ export async function takeSnapshot(
     )
   }
   refuseChange(reading.changed[0]?.name)
+  if (options.refusesSecrets) refuseSecrets({ entries: [...own.values()], keys: reading.keys })
   const snapshot = sourceReader.describe(reading, isLikeInstalled || undefined)
   refuseIncomplete(folder, decodeManifest(snapshot.manifest))
 

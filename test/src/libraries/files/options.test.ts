@@ -50,7 +50,7 @@ async function startOffer(t, options) {
     { name: 'bob', networkKey },
   )
   const [ada, bob] = nodes
-  for (const name of ['main', '.env']) simulation.disk(ada).writeFile(`/app/${name}`, name)
+  for (const name of ['main', 'notes']) simulation.disk(ada).writeFile(`/app/${name}`, name)
   await simulation.runUntil(publish(ada, 'G', ['/app'], options))
   const offer = await simulation.runUntil(new Promise((found) => offers(bob, 'G', found)))
   return { simulation, ada, bob, offer }
@@ -63,7 +63,7 @@ t.test('publish() and fetch() read getters, and call methods with their this', a
   class Options {
     #calls = 0
     get exclude() {
-      return ['.env']
+      return ['notes']
     }
     get to() {
       return '/in'
