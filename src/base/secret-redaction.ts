@@ -45,7 +45,9 @@ export const SECRETS_VARIABLE = 'LYRE_SECRETS'
 /** The names of the variables that are secrets even if no project file says so. */
 const SECRET_NAME = /(^|_)(TOKEN|SECRET|PASSWORD|API_KEY)$/i
 const GUESSED_LENGTH_MIN = 8
-/** An absolute path, one that begins with `.` or `~`, or a relative one to a file with an ending. */
+/**
+ * An absolute path, one that begins with `.` or `~`, or a relative one to a file with an ending.
+ */
 const PATH = /^((~|\.{0,2}|[A-Za-z]:)[\\/][^+=]*|[\w.-]+([\\/][\w.-]+)+\.\w+)$/
 /** A constant that callers compare, such as `sensor-not-ready`. */
 const ORDINARY_CODE = /^[\p{L}_-]+$/u

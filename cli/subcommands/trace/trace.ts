@@ -223,7 +223,9 @@ async function showTrace(
   return output.broken ? 1 : 0
 }
 
-/** Creates a new file, which is as private as a saved log. An existing capture is never overwritten. */
+/**
+ * Creates a new file, which is as private as a saved log. An existing capture is never overwritten.
+ */
 function openCapture(file: string): ReturnType<typeof createWriteStream> {
   try {
     return createWriteStream('', { fd: openSync(file, 'wx', 0o640) })

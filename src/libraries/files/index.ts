@@ -95,8 +95,8 @@ export type { ReadProgress } from './source-reader.ts'
  * @param group the group's name, or a peer. An offer to a peer is hidden from other nodes, and the
  *   peer gets it from privateOffers().
  * @returns after all files were read once.
- * @throws UsageError if a path is missing, nothing can be offered, a folder has secrets, or the node is started and its
- *   device lacks the right `share`; the signal's reason.
+ * @throws UsageError if a path is missing, nothing can be offered, a folder has secrets, or the
+ *   node is started and its device lacks the right `share`; the signal's reason.
  */
 export async function publish(
   lyre: Lyre,
@@ -203,8 +203,9 @@ export async function installVersion(
  * machine first, and then in batches. A failure stops the rollout. This node joins the group.
  * @returns when all machines have the version.
  * @throws RolloutError if a machine lacks it; UsageError if an option is wrong, the folder has
- *   entries that cannot be sent, or secrets in an open network, this device lacks the right `update`, or another deploy is under
- *   way; TimeoutError if the group stays empty, or the node stops; the signal's reason.
+ *   entries that cannot be sent, or secrets in an open network, this device lacks the right
+ *   `update`, or another deploy is under way; TimeoutError if the group stays empty, or the node
+ *   stops; the signal's reason.
  */
 export async function deploy(
   lyre: Lyre,
