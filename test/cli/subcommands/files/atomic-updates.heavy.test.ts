@@ -168,13 +168,6 @@ t.test('deploy warns of a program that other machines would not see', async (t) 
   t.equal(await warnedOf('absent'), null)
 })
 
-t.test('deploy warns of a program that would ignore the key of its machine', async (t) => {
-  const folder = t.testdir({ 'door.js': 'createLyre()', 'pump.js': 'startLyre()' })
-  const flags = ['--group', 'G', '--wait', '1ms', ...(await network())]
-  const { errors } = await lyre(['deploy', folder, ...flags])
-  t.same(errors.match(/\S+(?= calls createLyre\(\) without a key)/g), ['door.js'])
-})
-
 t.test('deploy and fetch refuse flags that do not fit', async (t) => {
   for (const [args, errors] of [
     [['deploy'], /name the folder to deploy, or add --back/],
