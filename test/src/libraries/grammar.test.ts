@@ -4,6 +4,7 @@ import t from 'tap'
 import { Doc } from 'yjs'
 import { z } from 'zod'
 import {
+  createNetworkKey,
   LyreError,
   logStream,
   registerMetrics,
@@ -37,6 +38,8 @@ const EXPORTS = {
 }
 const lamp = services.defineService('lamp')
 const nothing = () => {}
+/** Updates need a sealed network. */
+const networkKey = await createNetworkKey()
 
 /** How to call each function that opens something. */
 const OPENS = {
@@ -67,7 +70,7 @@ const WITHOUT_NODE =
 async function house(t, ...names) {
   const { simulation, nodes } = await startNodes(
     t,
-    ...names.map((name) => ({ name, state: '/state' })),
+    ...names.map((name) => ({ name, networkKey, state: '/state' })),
   )
   const warnings = []
   nodes[0].on('warning', ({ text }) => warnings.push(text))

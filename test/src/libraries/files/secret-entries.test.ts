@@ -19,7 +19,7 @@ const NAMED =
   /app\/\.env, app\/\.git, app\/a\/\.env\.local, app\/a\/\.npmrc, app\/tls \(a private key\)\./
 
 async function start(t, files, options = {}) {
-  const { simulation, nodes } = await startNodes(t, { name: 'ada', ...options })
+  const { simulation, nodes } = await startNodes(t, { name: 'ada', lonelyAfterMs: 0, ...options })
   const [ada] = nodes
   const disk = simulation.disk(ada)
   for (const [name, text] of Object.entries(files)) disk.writeFile(`/app/${name}`, text)

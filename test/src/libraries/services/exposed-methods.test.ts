@@ -34,7 +34,7 @@ t.test('inferService() serves and announces only the methods that it lists', asy
 
   const lamp = use(nodes[1], defineService('lamp'))
   t.equal(await simulation.runUntil(lamp.toggle()), 'calibrated')
-  await t.rejects(simulation.runUntil(lamp.calibrate()), { code: 'no-method' })
+  await t.rejects(simulation.runUntil(lamp.calibrate()), { code: 'method' })
 })
 
 t.test("the methods of EventEmitter are never served, but a class's own off() is", async (t) => {
