@@ -38,8 +38,6 @@ const EXPORTS = {
 }
 const lamp = services.defineService('lamp')
 const nothing = () => {}
-/** Updates need a sealed network. */
-const networkKey = await createNetworkKey()
 
 /** How to call each function that opens something. */
 const OPENS = {
@@ -70,7 +68,7 @@ const WITHOUT_NODE =
 async function house(t, ...names) {
   const { simulation, nodes } = await startNodes(
     t,
-    ...names.map((name) => ({ name, networkKey, state: '/state' })),
+    ...names.map((name) => ({ name, state: '/state' })),
   )
   const warnings = []
   nodes[0].on('warning', ({ text }) => warnings.push(text))
@@ -93,7 +91,10 @@ for (const [name, args] of Object.entries(OPENS)) {
   t.test(
     `what ${name}() opens ends with close(), also under Vue, and with await using`,
     async (t) => {
-      const { simulation, nodes, until } = await house(t, 'ada')
+      // Updates need a sealed network.
+      const ada = { name: 'ada', state: '/state', networkKey: await createNetworkKey() }
+      const { simulation, nodes } = await startNodes(t, ada)
+      const until = (promise) => simulation.runUntil(Promise.resolve(promise))
       simulation.disk(nodes[0]).writeFile('/photos/a', 'a')
       const first = await until(EXPORTS[name](nodes[0], ...args))
       await until(reactive(first).close())

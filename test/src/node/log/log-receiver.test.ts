@@ -99,7 +99,7 @@ t.test('a receiver with a key accepts nothing in the clear', async (t) => {
   sender.log(entryOf('forged', { level: 1 }))
   await world.advance(1_000)
   t.strictSame([events, receiver.diagnostics().nodes], [[], []])
-  t.notSame(receiver.diagnostics().counters, {}, 'the sender has tried')
+  t.strictNotSame(receiver.diagnostics().counters, {}, 'the sender has tried')
   await Promise.all([world.settle(), receiver.stop(), sender.stop()])
 })
 

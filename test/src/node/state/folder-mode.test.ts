@@ -12,7 +12,7 @@ t.test('a new state folder is private, and an existing one keeps its mode', { sk
   const parent = join(newFolder(t), 'states')
   const state = join(parent, 'door')
   createLyre({ interface: '127.0.0.1', state })
-  t.same([modeOf(parent), modeOf(state)], [0o755, 0o750])
+  t.strictSame([modeOf(parent), modeOf(state)], [0o755, 0o750])
 
   chmodSync(parent, 0o775)
   createLyre({ interface: '127.0.0.1', state: parent })
