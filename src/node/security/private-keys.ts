@@ -8,6 +8,8 @@ import { fieldsOf } from './key-text.ts'
 
 /** How much of a file to read. A key may follow a chain of certificates. */
 export const KEY_HEAD_BYTES = 32_768
+/** Enough to tell the format, and for a whole pasted key. Most files need no closer look. */
+const START_BYTES = 4_096
 
 const COMMENT = /^[ \t]*#.*$/gm
 /** OpenSSL may write a description before the first block. */
@@ -22,11 +24,14 @@ const JSON_KEY = /^\{\s*"lyre"\s*:\s*"(device|invitation)"/
 
 /** @param head at least the first KEY_HEAD_BYTES of a file, or all of a shorter one. */
 export function beginsAsPrivateKey(head: Uint8Array): boolean {
-  const text = decodeLeniently(head.subarray(0, KEY_HEAD_BYTES)).trim()
-  const content = text.replace(COMMENT, '').trimStart()
-  if (PEM_START.test(content)) return PEM_KEY.test(content)
+  const textOf = (bytes: number): string => decodeLeniently(head.subarray(0, bytes)).trim()
+  const start = textOf(START_BYTES)
+  const content = start.replace(COMMENT, '').trimStart()
+  if (PEM_START.test(content)) return PEM_KEY.test(textOf(KEY_HEAD_BYTES))
   if (JSON_KEY.test(content)) return true
 
-  if (!CERTIFICATE_START.test(content) && !PASTED_KEY.test(text)) return false
-  return decodeZ85(fieldsOf(text).get('curve/secret-key') ?? '')?.length === KEY_BYTES
+  const mayBePasted = head.length <= START_BYTES && PASTED_KEY.test(start)
+  if (!CERTIFICATE_START.test(content) && !mayBePasted) return false
+  const secretKey = fieldsOf(textOf(KEY_HEAD_BYTES)).get('curve/secret-key') ?? ''
+  return decodeZ85(secretKey)?.length === KEY_BYTES
 }
