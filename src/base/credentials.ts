@@ -4,7 +4,7 @@
 
 import { isOwnSecretName } from './secret-redaction.ts'
 
-const MASK = '[hidden]'
+export const MASK = '[hidden]'
 
 /** These and the other names are compared in lower case, without `-` and `_`. */
 const HEADERS = [
@@ -38,10 +38,16 @@ const FIELDS = [
   'secretaccesskey',
   'privatekey',
 ]
+/** The HTTP client of Node.js takes `user:password` as this option. */
+const LOGIN = 'auth'
 
 const URL_PASSWORD = /(:\/\/[^\s/:"[]{0,256}:)(?!\d*[/?#])([^\s"]{1,512}?)(?=@(?![^\s"/]{0,512}@))/g
 /** A string in quotes. A cut text lacks the closing one. */
 const QUOTED = String.raw`"[^]*?(?:(?<!\\)"|$)|'[^]*?(?:(?<!\\)'|$)`
+/** Node.js prints a string with line feeds as a sum of strings. */
+const STRING = String.raw`(?:${QUOTED})(?: \+\s+(?:${QUOTED}))*`
+/** What precedes a key in an object, which may arrive line by line. */
+const BEFORE_KEY = String.raw`["']|[{,]\s{0,64}|(?:^|\n) {1,64}`
 const PARAMETER = String.raw`[^\s&;"'\\]+`
 
 /** A way in which a text can have a field. The parts are regular expressions. */
@@ -56,15 +62,17 @@ interface Form {
 
 const FORMS: readonly Form[] = [
   // A query, a form or a connection string.
-  { names: FIELDS, before: '[?&#;]', between: '=', value: PARAMETER },
-  { names: FIELDS, before: String.raw`^|[\s"']`, between: '=', value: `${PARAMETER}(?=[&;])` },
-  // JSON, or an object as Node.js prints it.
+  { names: FIELDS, before: String.raw`^|[\s"'?&#;]`, between: '=', value: PARAMETER },
+  // JSON, or an object or a map as Node.js prints it.
   {
     names: FIELDS,
-    before: String.raw`["']|[{,]\s{0,64}`,
-    between: `["']?: ?`,
-    value: String.raw`${QUOTED}|\[[^\]]*\]?|\d+`,
+    before: BEFORE_KEY,
+    between: `(?:["']?: ?|' => )`,
+    value: String.raw`${STRING}|\[[^\]]*\]?|\d+`,
   },
+  { names: [LOGIN], before: BEFORE_KEY, between: `"?: ?`, value: `(?=["'][^"':]*:)${STRING}` },
+  // A list such as `rawHeaders`, as Node.js prints it.
+  { names: HEADERS, before: "'", between: String.raw`',\s+`, value: `(?=')${STRING}` },
   // JSON in a string of JSON.
   {
     names: FIELDS,
@@ -96,8 +104,7 @@ export class Credentials {
   maskField(name: string, value: unknown): unknown {
     if (value === null || value === undefined || value === '' || typeof value === 'boolean')
       return value
-    // The HTTP client of Node.js takes `user:password` as the option `auth`.
-    const isLogin = name === 'auth' && typeof value === 'string' && value.includes(':')
+    const isLogin = name === LOGIN && typeof value === 'string' && value.includes(':')
     const isMasked = this.#fields.has(isLogin ? 'password' : plainName(name))
     return isMasked && !isOwnSecretName(value) ? MASK : value
   }
@@ -114,7 +121,7 @@ export class Credentials {
   }
 
   #patternOf({ names, before, between, value }: Form): RegExp | undefined {
-    const masked = names.filter((name) => this.#fields.has(name))
+    const masked = names.filter((name) => this.#fields.has(name === LOGIN ? 'password' : name))
     if (masked.length === 0) return undefined
     const name = masked.map((plain) => [...plain].join('[-_]?')).join('|')
     // The name comes first, because looking back from each character would be slow.

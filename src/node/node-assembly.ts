@@ -42,6 +42,7 @@ import { ListQueries } from './lists/list-queries.ts'
 import { awaitStart, awaitSync } from './lists/sync-waits.ts'
 import type { WithLogExchange } from './log/log-channel.ts'
 import { LogChannel } from './log/log-channel.ts'
+import type { WithCredentials } from './log/stream.ts'
 import type { Settings } from './options/settings.ts'
 import type { NodeContext } from './parts/context.ts'
 import { createSocketNode } from './parts/socket-node.ts'
@@ -77,6 +78,7 @@ import { LIBRARY_PREFIX, Values } from './values/values.ts'
  */
 export class NodeAssembly
   implements
+    WithCredentials,
     WithDescriber,
     WithDescriptions,
     WithDevice,
@@ -114,6 +116,7 @@ export class NodeAssembly
   // Features beyond Zyre that each node has.
   readonly membership: Membership
   readonly rights: Rights
+  readonly credentials: Credentials
   readonly problems: Problems
   readonly statusReporter: StatusReporter
   readonly heardEvents: HeardEvents
@@ -173,7 +176,8 @@ export class NodeAssembly
     this.hooks = hooks
     this.settings = settings
     this.waiters = new Waiters(host.clock, this.#notify)
-    this.problems = new Problems(() => host.clock.now(), new Credentials(settings.log.readable))
+    this.credentials = new Credentials(settings.log.readable)
+    this.problems = new Problems(() => host.clock.now(), this.credentials)
     this.events = new Dispatcher(lyre, this)
     this.listeners = new LibraryListeners({
       added: (type) => type === 'value' && this.openValues(),

@@ -4,8 +4,12 @@
 
 import type { Hide } from '../../../protocol/log/field-conversion.ts'
 import { convertedJsonFor, type LogFields } from '../../../protocol/log/fields.ts'
-import type { Credentials } from '../../base/credentials.ts'
+import { type Credentials, MASK } from '../../base/credentials.ts'
 import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
+import { withoutColours } from './foreign-levels.ts'
+
+/** A line that has only strings, of a list or of a long text as Node.js prints them. */
+const STRINGS_LINE = /^( +)["'].*["'](?:,| \+)?\r?$/
 
 interface Content {
   readonly text?: string
@@ -23,8 +27,34 @@ export function hiderOf(credentials: Credentials): Hider {
   }
   const item = (previous: unknown, value: unknown): unknown =>
     typeof previous === 'string' && credentials.isHeader(previous) ? field(previous, value) : value
-  const text = (given: string): string => credentials.maskText(withoutOwnSecrets(given))
+  const text = (given: string): string => {
+    const coloured = withoutOwnSecrets(given)
+    // Colours stand between a name and its value, so a text with a credential loses them.
+    const plain = withoutColours(coloured)
+    const masked = credentials.maskText(plain)
+    return masked === plain ? coloured : masked
+  }
   return Object.assign(text, { field, item })
+}
+
+/**
+ * Returns a function for the lines of one source. It masks those that continue a credential,
+ * because their own records would lack its name.
+ */
+export function continuationHider(credentials: Credentials): (line: string) => string {
+  let opening = ''
+  let previous = ''
+  return (line) => {
+    const plain = withoutColours(line)
+    const indent = STRINGS_LINE.exec(plain)?.[1]
+    const context = `${opening}\n${previous}`
+    if (indent === undefined) opening = plain
+    previous = indent === undefined ? '' : plain
+    if (indent === undefined) return line
+
+    const inContext = credentials.maskText(`${context}\n${plain}`)
+    return inContext.endsWith(credentials.maskText(plain)) ? line : indent + MASK
+  }
 }
 
 /** Returns a record with `$NAME` or a mask in place of each secret. The given one is unchanged. */

@@ -5,6 +5,8 @@ import { JSON_BYTES_MAX } from '../../../protocol/base/json-size.ts'
 import { parseForeignJson } from '../../../protocol/base/untrusted-json.ts'
 import { ELLIPSIS } from '../../../protocol/log/field-conversion.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
+import { Credentials } from '../../base/credentials.ts'
+import { internalsOf } from '../../base/internals.ts'
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
@@ -19,6 +21,7 @@ import {
   withoutColours,
 } from './foreign-levels.ts'
 import { PartialJsonParser } from './partial-json-parser.ts'
+import { continuationHider } from './record-secrets.ts'
 import { StreamBackpressure } from './stream-backpressure.ts'
 
 /**
@@ -55,6 +58,11 @@ interface LogSink {
   pace(): void
   readonly isWaiting: boolean
   afterWait(callback: () => void): void
+}
+
+/** The part of a node's internals that says which fields its records mask. */
+export interface WithCredentials {
+  readonly credentials: Credentials
 }
 
 /** The longest part of a line that is kept whole until its end arrives, in characters. */
@@ -114,6 +122,7 @@ export function logSink(
     throw new UsageError(`level has to be one of ${levels}, not ${String(fallback)}`)
   }
 
+  const credentials = internalsOf<WithCredentials>(lyre)?.credentials ?? new Credentials()
   let isPaced = false
   let backpressure: StreamBackpressure | undefined
   const log = (line: Line) => {
@@ -124,9 +133,12 @@ export function logSink(
 
   const writer: LogSink['writer'] = () => {
     const decoder = new TextDecoder()
+    const hideContinuation = continuationHider(credentials)
     let begun: Line = { text: '' }
     const endLine = (last: string) => {
-      const line = begun.members ? extended(begun, last, messageKey) : { text: begun.text + last }
+      const line = begun.members
+        ? extended(begun, last, messageKey)
+        : { text: hideContinuation(begun.text + last) }
       begun = { text: '' }
       if (line.text.trim() === '') return
       // Look for the StreamBackpressure again, because the node's log level may be turned on after

@@ -6,7 +6,7 @@ import t from 'tap'
 import { jsonFor } from '../../../../protocol/log/fields.ts'
 import { Credentials } from '../../../../src/base/credentials.ts'
 import { hideOwnSecrets, withoutOwnSecrets } from '../../../../src/base/secret-redaction.ts'
-import { createLyre } from '../../../../src/index.ts'
+import { createLyre, logStream } from '../../../../src/index.ts'
 import { Problems } from '../../../../src/node/reporting/problems.ts'
 
 const create = (log = {}) => createLyre({ interface: '127.0.0.1', log })
@@ -51,6 +51,8 @@ t.test(
       [inspect(config)],
       ['sent /up?token=%s', 'LEAK'],
       ['form', { data: 'password=LEAK&user=ada' }],
+      ['form', { data: 'password=LEAK' }],
+      ['host=db password=LEAK dbname=shop'],
       ['flat', { token: 'LEAK' }],
     ]) {
       t.notMatch(recordOf(lyre, ...values), 'LEAK')
@@ -60,6 +62,46 @@ t.test(
     t.equal(config.auth.password, 'LEAK')
   },
 )
+
+/** The texts of the records that a log stream makes of the output of another program. */
+function linesOf(lyre, output) {
+  const lines: string[] = []
+  const take = ({ text }) => lines.push(text)
+  subscribe('lyre:text', take)
+  logStream(lyre).write(`${output}\n`)
+  unsubscribe('lyre:text', take)
+  return lines.join('\n')
+}
+
+const LONG = 'LEAK'.repeat(20)
+const PRINTED = {
+  password: 'LEAK',
+  auth: 'ada:LEAK',
+  authorization: ['Authorization', `Bearer ${LONG}`],
+  'set-cookie': [`a=${LONG}`, `b=${LONG}`, `c=${LONG}`],
+  hosts: [`kept-1${'.'.repeat(80)}`, 'kept-2'],
+  rawHeaders: ['Cookie', LONG, 'Host', 'kept-3'],
+  private_key: `${LONG}\n${LONG}\n${LONG}\n`,
+  query: new URLSearchParams({ token: 'LEAK', page: 'kept-4' }),
+}
+
+t.test('an object as Node.js prints it is masked, also in colour and line by line', async (t) => {
+  for (const colors of [false, true]) {
+    const output = inspect(PRINTED, { colors })
+    for (const text of [recordOf(create(), output), linesOf(create(), output)]) {
+      t.notMatch(text, 'LEAK')
+      t.match(text, /kept-1.*kept-2.*kept-3.*kept-4/s)
+    }
+  }
+})
+
+t.test('a log stream keeps colours, readable lists, and the lines after a cut list', async (t) => {
+  const coloured = inspect({ hosts: PRINTED.hosts, auth: 'basic' }, { colors: true })
+  t.equal(linesOf(create(), coloured), coloured)
+  const list = inspect({ cookie: PRINTED.hosts })
+  t.equal(linesOf(create({ readable: ['cookie'] }), list), list)
+  t.match(linesOf(create(), "  cookie: [\nrestarted\n  'kept'"), /restarted\n {2}'kept'$/)
+})
 
 t.test('other names, and sentences about credentials, stay', async (t) => {
   const fields = { tokenCount: 7, password: false, wrong: ['password', 'email'], auth: 'basic' }

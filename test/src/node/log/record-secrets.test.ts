@@ -83,7 +83,7 @@ t.test('no cut, escape or placeholder leaves a part of the value', async (t) => 
 
 t.test('hashes and ids stay, and a channel gets such fields as they were given', async (t) => {
   const fields = { sha: 'ab12'.repeat(16), id: 'Zq8xK2mP0vLw9RtY3nBc7A', error: new Error('no') }
-  const { record, observation } = await log(t, 'token=abcdef', fields)
-  t.match(record, { text: 'token=abcdef', fields: { sha: fields.sha, id: fields.id } })
+  const { record, observation } = await log(t, 'key=abcdef', fields)
+  t.match(record, { text: 'key=abcdef', fields: { sha: fields.sha, id: fields.id } })
   t.equal(observation.fields, fields)
 })
