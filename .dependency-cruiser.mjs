@@ -129,7 +129,8 @@ const PACKAGES = {
   [`src/json-lines/ ${ENGINES} ${ZEROMQ}`]: 'node:*',
   'src/formats/': 'node:* fflate',
   'src/project/': 'node:* dotenv ignore jsonc-parser semver yaml',
-  'sim/world/digest.ts sim/world/event-loop-turn.ts sim/world/standstill.ts': 'node:*',
+  'sim/world/async-store.ts sim/world/digest.ts sim/world/event-loop-turn.ts sim/world/standstill.ts':
+    'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* acorn esbuild',
   'web/server/': 'node:* mrmime uqr',
   'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',

@@ -203,7 +203,9 @@ export class Simulation {
    *   stop().
    */
   createLyre(options: LyreOptions = {}, place: NodePlace = {}): Lyre {
-    return this.#creator.createLyre(options, this.#machineAt(place))
+    // A test awaits start() before it lets time pass.
+    const all = { ...copyNodeOptions(options), searchMs: options.searchMs ?? 0 }
+    return this.#creator.createLyre(all, this.#machineAt(place))
   }
 
   /**

@@ -2,7 +2,7 @@
 // exports if a program needs only a node.
 
 import { hideOwnSecrets } from './base/secret-redaction.ts'
-import { noteSignal } from './base/signalled-stop.ts'
+import { awaitedBy, noteSignal } from './base/signalled-stop.ts'
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
 import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
@@ -43,8 +43,8 @@ export function createLyre(options: LyreOptions = {}): Lyre {
  *   on loopback. With
  *   `LYRE_OPEN=1`, only the option gives a key.
  * - It prints warnings to standard error, unless the program has a handler for `warning`.
- * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the
- *   latest. If the stop takes more than a second, another signal ends the process at once. With
+ * - SIGINT, SIGTERM and SIGHUP stop the node. The process then has two more seconds, or ten if the
+ *   program has a handler of its own, and ends by the signal. A second signal ends it at once. With
  *   `handleSignals: false`, the program owns the shutdown instead.
  *
  * Add handlers before the next `await`, so that they get all events after the first `start`.
@@ -56,7 +56,11 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
   const mistakes = usageWarningsOf(lyre)
   mistakes.label = lyre.name
   const isPrinted = (warning: object): boolean => warning === mistakes.lastPrinted
-  await startAsProgram(lyre, { listen: listenerOf(lyre), noteSignal, isPrinted }, options)
+  await startAsProgram(
+    lyre,
+    { listen: listenerOf(lyre), noteSignal, awaitedBy, isPrinted },
+    options,
+  )
   return lyre
 }
 

@@ -14,7 +14,6 @@ import {
   UsageError,
 } from '../../src/index.ts'
 import type { JsonLine } from '../../src/json-lines/event-lines.ts'
-import { ownSenderOf } from '../../src/node/own-sender.ts'
 import { describeMissing } from '../../src/visitors/incomplete-results.ts'
 import { asVisitor } from '../../src/visitors/visitor-headers.ts'
 import { JsonOutput } from '../terminal/json-output.ts'
@@ -138,7 +137,7 @@ export async function visit(
   const lyre = network.createLyre(asVisitor(options, settings.isObserver))
 
   try {
-    for (const group of settings.group ?? []) ownSenderOf(lyre).join(group)
+    for (const group of settings.group ?? []) lyre.join(group)
     return await perform(settings, io, async (context) => {
       showOwnWarnings(lyre, context)
       hintAtDev(lyre, settings, io)
@@ -328,7 +327,7 @@ export function pauseOrThrow(
 /** Joins a group that a peer is in, unless the node is already in too many groups. */
 export function tryJoin(lyre: Lyre, group: string): void {
   try {
-    ownSenderOf(lyre).join(group)
+    lyre.join(group)
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
   }

@@ -5,7 +5,6 @@ import { comparePeers } from '../../src/base/sort-order.ts'
 import { sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../../src/index.ts'
 import { splitList } from '../../src/node/options/flag-options.ts'
-import { ownSenderOf } from '../../src/node/own-sender.ts'
 import {
   formatDuration,
   integer,
@@ -106,14 +105,14 @@ interface Count {
 
 async function serve({ lyre, signal, print, printJson }: Visit): Promise<number> {
   const counts = new Map<string, Count>()
-  ownSenderOf(lyre).join(GROUP)
+  lyre.join(GROUP)
 
   lyre.on('whisper', ({ peer, content }) => {
     const [word, payload] = content
     if (word === undefined || payload === undefined || word.length !== 1) return
     switch (String.fromCharCode(word[0] ?? 0)) {
       case ECHO:
-        ownSenderOf(lyre).whisper(peer, content)
+        lyre.whisper(peer, content)
         break
       case BEGIN:
         counts.set(peer.uuid, { messages: 0, bytes: 0 })
@@ -126,7 +125,7 @@ async function serve({ lyre, signal, print, printJson }: Visit): Promise<number>
         break
       }
       case END:
-        ownSenderOf(lyre).whisper(peer, [END, JSON.stringify(counts.get(peer.uuid) ?? null)])
+        lyre.whisper(peer, [END, JSON.stringify(counts.get(peer.uuid) ?? null)])
     }
   })
 
@@ -242,7 +241,7 @@ class BenchConnection {
   }
 
   send(word: string, payload: Uint8Array): void {
-    if (ownSenderOf(this.#lyre).whisper(this.#peer, [word, payload]) > 0) return
+    if (this.#lyre.whisper(this.#peer, [word, payload]) > 0) return
     throw new Error(`${sanitize(this.#peer.name)} has left`)
   }
 

@@ -5,13 +5,12 @@ import { comparePeers, sorted } from '../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type Peer, type Synced, TimeoutError, UsageError } from '../../src/index.ts'
 import type { JsonLine } from '../../src/json-lines/event-lines.ts'
-import { ownSenderOf } from '../../src/node/own-sender.ts'
 import {
   completenessOf,
   describeMissing,
   FIREWALL_ADVICE,
 } from '../../src/visitors/incomplete-results.ts'
-import { isVisitor } from '../../src/visitors/visitor-headers.ts'
+import { isObserver, isVisitor } from '../../src/visitors/visitor-headers.ts'
 import { waitForDelivery } from '../shared/delivery-wait.ts'
 import {
   integer,
@@ -105,7 +104,7 @@ async function send(
     if (peers.length < count) return 1
 
     // List the members and send in the same tick, so that no peer can leave in between.
-    const members = group === undefined ? peers : lyre.peersInGroup(group)
+    const members = group === undefined ? peers : membersOf(lyre, group)
     const sent = deliver(lyre, { to, group, peers, content })
     // A count of 0 means that nothing was sent, as when the device lacks the right to shout.
     const { confirmed, lost, missing } = await waitForDelivery(
@@ -163,8 +162,7 @@ async function recipients(
   const [groupName = ''] = group
   // With --count 1, any member counts. A larger --count means that specific nodes are expected, so
   // visitors are excluded.
-  const fitting = () =>
-    lyre.peersInGroup(groupName).filter((peer) => count === 1 || !isVisitor(peer))
+  const fitting = () => membersOf(lyre, groupName).filter((peer) => count === 1 || !isVisitor(peer))
   const poll = () => (fitting().length >= count ? fitting() : undefined)
   const { found, ...synced } = await search({
     timeoutMs: wait,
@@ -190,6 +188,11 @@ async function recipients(
   return { peers: found.sort(comparePeers), isComplete, missing }
 }
 
+/** An open dashboard is in all groups, but it is not a recipient. */
+function membersOf(lyre: Lyre, group: string): Peer[] {
+  return lyre.peersInGroup(group).filter((peer) => !isObserver(peer))
+}
+
 function deliver(
   lyre: Lyre,
   message: {
@@ -202,9 +205,9 @@ function deliver(
   const { to, group = '', peers, content } = message
   const [peer] = peers
   if (to === undefined || peer === undefined) {
-    return { reply: 'shout', group, count: ownSenderOf(lyre).shout(group, content) }
+    return { reply: 'shout', group, count: lyre.shout(group, content) }
   }
-  return { reply: 'whisper', to, uuid: peer.uuid, count: ownSenderOf(lyre).whisper(peer, content) }
+  return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
 }
 
 /** Reads standard input to its end, or until a signal arrives. */

@@ -5,7 +5,6 @@ import { sanitize } from '../../src/base/wording.ts'
 import { UsageError } from '../../src/index.ts'
 import { parseData } from '../../src/json-lines/argument-parser.ts'
 import { readLines } from '../../src/json-lines/line-reader.ts'
-import { ownSenderOf } from '../../src/node/own-sender.ts'
 import { showValue } from '../shared/event-formatter.ts'
 import {
   type NodeSettings,
@@ -69,7 +68,7 @@ function setValue(
     const warned = new Set<string>()
     const set = (line: string) => {
       const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
-      ownSenderOf(lyre).set(key, value, { group, keepMs })
+      lyre.set(key, value, { group, keepMs })
       // Print each warning only once, even for a stream of input lines.
       if (warning !== undefined && !warned.has(warning)) {
         warned.add(warning)
@@ -81,10 +80,10 @@ function setValue(
 
     // For standard input, first set the key to undefined, so that an invalid key or flag fails
     // before any line is read.
-    if (argument === '-') ownSenderOf(lyre).set(key, undefined, { group, keepMs })
+    if (argument === '-') lyre.set(key, undefined, { group, keepMs })
     else set(argument)
 
-    const events = ownSenderOf(lyre).events({ signal })
+    const events = lyre.events({ signal })
     await lyre.start({ signal })
     if (argument === '-') await readValues(io, visit, set)
     for await (const _ of events);

@@ -4,7 +4,6 @@ import { comparePeers, compareTexts } from '../../src/base/sort-order.ts'
 import { sanitize } from '../../src/base/wording.ts'
 import type { PeerValue } from '../../src/index.ts'
 import { eventToJson, peerValueToJson } from '../../src/json-lines/event-lines.ts'
-import { ownSenderOf } from '../../src/node/own-sender.ts'
 import { completenessOf } from '../../src/visitors/incomplete-results.ts'
 import { isInternal, showValue } from '../shared/event-formatter.ts'
 import {
@@ -91,7 +90,7 @@ async function watchValues(
   settings: PeerFilterSettings,
   key: string | undefined,
 ): Promise<number> {
-  const events = ownSenderOf(lyre).events({ signal })
+  const events = lyre.events({ signal })
   await lyre.start({ signal })
   for await (const event of events) {
     if (event.type !== 'value' || !isChosen(event.peer, settings)) continue

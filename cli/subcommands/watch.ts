@@ -5,7 +5,6 @@ import { sorted } from '../../src/base/sort-order.ts'
 import { sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, type Trace, text } from '../../src/index.ts'
 import { eventToJson } from '../../src/json-lines/event-lines.ts'
-import { ownSenderOf } from '../../src/node/own-sender.ts'
 import {
   EventFormatter,
   headersOf,
@@ -84,7 +83,7 @@ function watch(settings: WatchSettings, io: ProcessIo): Promise<number> {
         printJson({ event: 'trace', time: Date.now(), ...record })
       }
 
-      const events = ownSenderOf(lyre).events({ signal })
+      const events = lyre.events({ signal })
       await lyre.start({ signal })
 
       const { uuid, name, endpoint, headers } = lyre

@@ -2,13 +2,13 @@
 import { openFeed } from 'lyre/feeds'
 import { type CallError, callContext, use } from 'lyre/services'
 import { type ProgramFiles, type ScenarioTools, scenario } from 'lyre/sim'
-import type { Hardware } from './hardware.ts'
+import type { Hardware, switchPump } from './hardware.ts'
 import { pumpService, type Reading } from './shared.ts'
 
 export default scenario(
   (tools) => {
     const hardware = testWatering(tools)
-    const mock = { connectHardware: () => hardware }
+    const mock = { connectHardware: () => hardware, switchPump: hardware.switchPump }
     function mockOfPump({ signal }: { signal: AbortSignal }) {
       signal.onabort = () => hardware.switchPump(false) // the relay drops when the process ends
       return mock
@@ -31,7 +31,7 @@ function testWatering({ program, allow, always, eventually, sometimes, now }: Sc
   // The truth, which no crash touches. The soil is always dry, and all probes fail for 25 s of each
   // minute.
   const truth = { isOn: false, switchedAt: 0, readAt: 0, callers: new Set<string>() }
-  const hardware: Hardware = {
+  const hardware: Hardware & { switchPump: typeof switchPump } = {
     async readMoisture() {
       if (now() % 60_000 > 35_000) throw new Error('the probe does not answer')
       truth.readAt = now()

@@ -5,8 +5,6 @@ import { valueKeys } from './shared.ts'
 export interface Hardware {
   /** The moisture of the soil, from 0 to 100. */
   readMoisture(): Promise<number>
-  /** @param flow in percent. */
-  switchPump(isOn: boolean, flow?: number): void
 }
 
 export function connectHardware(lyre: Lyre): Hardware {
@@ -16,7 +14,6 @@ export function connectHardware(lyre: Lyre): Hardware {
   const dryingMs = 40_000 + 20_000 * lyre.random()
   let percent = 50
   let readAt = lyre.clock.now()
-  let wasOn = false
   return {
     async readMoisture() {
       const isWatered = live.values('watering').some(({ value }) => value)
@@ -26,9 +23,13 @@ export function connectHardware(lyre: Lyre): Hardware {
       readAt = lyre.clock.now()
       return Math.round(percent * 10) / 10
     },
-    switchPump(isOn) {
-      if (isOn !== wasOn) console.log(`the pump is ${isOn ? 'on' : 'off'}`)
-      wasOn = isOn
-    },
   }
+}
+
+let wasOn = false
+
+/** @param _flow in percent. */
+export function switchPump(isOn: boolean, _flow?: number): void {
+  if (isOn !== wasOn) console.log(`the pump is ${isOn ? 'on' : 'off'}`)
+  wasOn = isOn
 }

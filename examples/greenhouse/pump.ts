@@ -3,11 +3,12 @@
 import { loadFile, saveFile, startLyre, typedValues } from 'lyre'
 import { fence } from 'lyre/leaders'
 import { serve } from 'lyre/services'
-import { connectHardware } from './hardware.ts'
+import { switchPump } from './hardware.ts'
 import { pumpService, valueKeys } from './shared.ts'
 
+switchPump(false) // a crash may have left it on
+
 const lyre = await startLyre({ want: [] })
-const { switchPump } = connectHardware(lyre)
 const live = typedValues(lyre, valueKeys)
 
 let cancelTimer = () => {}
@@ -16,7 +17,7 @@ function turnOff() {
   switchPump(false)
   live.set('watering', false)
 }
-turnOff() // a crash may have left it on
+turnOff()
 lyre.on('stop', turnOff)
 
 const { LYRE_STATE } = process.env

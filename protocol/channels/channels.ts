@@ -28,6 +28,13 @@ const LOG_MARK = utf8(PREFIX + LOG_CHANNEL)
 export const MEMBERS_GROUP = '~lyre/lyre/members\n'
 /** A SHOUT to this group says that its sender exits (harmony.md 6.10). No node joins it either. */
 export const EXIT_GROUP = '~lyre/lyre/exit\n'
+/**
+ * A SHOUT to this group says whether the program of its sender is behind with its messages
+ * (links.md 8). No node joins it either.
+ */
+export const BEHIND_GROUP = '~lyre/lyre/behind\n'
+/** A node is in this group until its program runs (members.md, "The start"). */
+export const STARTING_GROUP = '~lyre/lyre/starting'
 
 /**
  * What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself.

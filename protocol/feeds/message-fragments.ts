@@ -4,7 +4,6 @@
 
 import { concatenate, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { giveUpFrame } from '../base/frame-ownership.ts'
 import { freeBuffer } from '../base/free-buffer.ts'
 import { markFreeable } from './batch-buffers.ts'
 
@@ -31,7 +30,6 @@ export class FragmentAssembler {
   #begun: Writer | undefined
 
   /**
-   * The caller must not use the part afterwards, because it may be freed.
    * @returns the message if this part completes one. Parts without their beginning are ignored.
    * @throws WireError if the message is too long (feeds.md 2.3).
    */
@@ -48,7 +46,6 @@ export class FragmentAssembler {
 
     const { octets } = begun
     begun.bytes(bytes)
-    giveUpFrame(part)
     if (begun.octets !== octets) freeBuffer(octets)
 
     if (flags & IS_LAST) return markFreeable(begun.finish())

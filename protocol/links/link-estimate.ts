@@ -50,6 +50,11 @@ export class LinkEstimate {
     return this.#minimumRtt.ms
   }
 
+  /** Whether any PING behind some data has been answered. */
+  get isMeasured(): boolean {
+    return this.#last !== undefined
+  }
+
   /** Whether the last answered PING has waited in a queue. */
   get isQueued(): boolean {
     return this.#isQueued

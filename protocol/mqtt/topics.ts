@@ -5,11 +5,6 @@
 export const ROOT = 'lyre'
 /** The first level of the topics of Home Assistant, and of the keys of its hints. */
 export const HOME_ASSISTANT = 'homeassistant'
-/**
- * The header that marks a node of a bridge, such as a proxy for something on the broker. A bridge
- * never exports such a node.
- */
-export const BRIDGED_HEADER = 'lyre-bridged'
 
 /** What a topic below `lyre/` is about. All names are decoded. */
 export type Topic = { readonly site: string } & (

@@ -32,6 +32,8 @@ export type ConnectionChange =
       readonly reason: string
       /** Whether the machine is there, but nothing listens at the endpoint. */
       readonly nobodyListens?: boolean
+      /** Whether the other side closed the connection in order, and did not reset it. */
+      readonly isClosed?: boolean
       /** Whether the other side closed the connection during the handshake. */
       readonly isEarly?: boolean
     }
@@ -154,6 +156,8 @@ export type Effect =
       readonly connection: ConnectionId
       readonly command: HeartbeatListRequest | HeartbeatList
     }
+  /** The program of a peer is no longer behind, so congested() may have become false. */
+  | { readonly type: 'caught-up' }
   | PeerEvent
   | ({ readonly type: 'seed' } & SeedOutcome)
   | { readonly type: 'trace'; readonly trace: Trace }

@@ -13,9 +13,9 @@ import type { Sender } from '../links/bytes-in-flight.ts'
 import { LITTLE_BYTES } from '../links/links.ts'
 import type { HeartbeatList, HeartbeatListRequest } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { KnownSession } from '../zmtp/session-mechanism.ts'
-import type { Frames, ZreMessage } from '../zre/zre.ts'
+import { type Frames, isVisitor, type ZreMessage } from '../zre/zre.ts'
 import type { LongQueue } from './delivery/long-queues.ts'
-import { isNearLimit } from './delivery/mailbox-limiter.ts'
+import { isNearLimit, sizeOf } from './delivery/mailbox-limiter.ts'
 import { isAccepted } from './dialling/connection-table.ts'
 import type { ConnectionChange, Effect } from './effects.ts'
 import { LastDeliveries } from './last-deliveries.ts'
@@ -32,9 +32,9 @@ import {
   type Source,
 } from './peer/peer-record.ts'
 import type { MessageCounts, Withdrawal } from './peer/queued-message.ts'
-import type { SendTag } from './peer/tracked-sends.ts'
 import { PeerMachineState } from './peer-machine-state.ts'
 import {
+  mustProgramWait,
   mustWait,
   mustWaitForAnyMember,
   mustWaitForAnyPeer,
@@ -67,6 +67,7 @@ import {
   estimateLink,
   requestZreConfirmation,
   sendAllLatest,
+  sendBehind,
   sendGroupChange,
   sendLatest,
   sendZmtpPing,
@@ -84,13 +85,6 @@ import {
   type SyncOptions,
   type SyncState,
 } from './sync/member-sync.ts'
-
-/** Where a message is on its way out. */
-export interface QueueWatch {
-  readonly connections: readonly ConnectionId[]
-  /** Whether it still waits in a mailbox. */
-  isQueued(): boolean
-}
 
 /** A Sync in progress, which waits until this node has met all nodes. Always call close(). */
 export interface RunningSync {
@@ -117,9 +111,8 @@ export interface RunningSync {
  *
  * Each `now` is in milliseconds, from one clock that never goes back.
  *
- * To leave, call `lastDeliveries.askForeignPeers()`, and wait for `isReadyForGoodbye` as long as
- * you can. Then call stop(), write what is left in the mailboxes, close all connections, and call
- * finish().
+ * To leave, call `lastDeliveries.requestConfirmations()`, and wait for them as long as you can.
+ * Then call stop(), write what is left in the mailboxes, close all connections, and call finish().
  */
 export class Harmony {
   readonly #state: PeerMachineState
@@ -504,7 +497,7 @@ export class Harmony {
 
   /**
    * @param signal withdraws the message while it waits in the queue.
-   * @param tag makes it a tracked send, which a stop waits for (see `lastDeliveries`).
+   * @param isOfProgram whether a stop waits for it (see `lastDeliveries`).
    * @param sender names a library, which takes turns with the program on a busy link.
    * @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full.
    */
@@ -513,23 +506,44 @@ export class Harmony {
     content: Frames,
     now: number,
     signal?: Withdrawal,
-    tag?: SendTag,
+    isOfProgram?: boolean,
     sender?: string,
   ): number {
     const state = this.#begin(now)
-    const count = whisper(state, state.peers.get(uuid), content, signal, tag, sender)
+    const count = whisper(state, state.peers.get(uuid), content, signal, isOfProgram, sender)
     if (state.endings.size > 0) this.#applyExitsAndEntries()
     return count
   }
 
   /**
-   * `tag` and `sender` are those of whisper().
-   * @returns how many peers get the message. The node need not be in the group.
+   * `isOfProgram` and `sender` are those of whisper().
+   * @returns how many peers get the message, without observers. The node need not be in the group.
    */
-  shout(group: string, content: Frames, now: number, tag?: SendTag, sender?: string): number {
-    const count = shout(this.#begin(now), group, content, tag, sender)
+  shout(
+    group: string,
+    content: Frames,
+    now: number,
+    isOfProgram?: boolean,
+    sender?: string,
+  ): number {
+    const count = shout(this.#begin(now), group, content, isOfProgram, sender)
     if (this.#state.endings.size > 0) this.#applyExitsAndEntries()
     return count
+  }
+
+  /** A message of this peer has arrived while the program is behind (links.md 8.1). */
+  reportBehind(sender: Uuid, now: number): void {
+    const state = this.#begin(now)
+    const peer = state.peers.get(sender)
+    if (peer?.present && state.slowReceivers.handleBehind(peer)) sendBehind(state, peer, true)
+    this.#applyExitsAndEntries()
+  }
+
+  /** The program is no longer behind. */
+  reportCaughtUp(now: number): void {
+    const state = this.#begin(now)
+    for (const peer of state.slowReceivers.handleCaughtUp()) sendBehind(state, peer, false)
+    this.#applyExitsAndEntries()
   }
 
   /**
@@ -563,7 +577,12 @@ export class Harmony {
   isSearchingFor(group: string, now: number): boolean {
     const { discoveryProgress } = this.#state
     const search = discoveryProgress.lastFor('') ?? discoveryProgress.lastFor(group)
-    return search === undefined && this.isSearching(now)
+    return search === undefined && !discoveryProgress.hasStartSearched && this.isSearching(now)
+  }
+
+  /** Whether a peer is in a group, which may be an internal one. */
+  hasJoined(uuid: Uuid, group: string): boolean {
+    return this.#state.peers.get(uuid)?.groups.has(group) === true
   }
 
   /** Whether any peer has entered since the last stop. */
@@ -693,9 +712,10 @@ export class Harmony {
 
   /**
    * Whether the program should wait because a queue is too long. Checks the peer `uuid`, or else
-   * the members of `group`, or else all peers. The last two checks skip peers that do not answer,
-   * because one such peer would block sending to all others (links.md 5.5).
-   * @param everyMember skips no peer.
+   * the members of `group`, or else all peers. The last two checks skip observers. They also skip
+   * peers that do not answer while their queues have room, because one such peer would block
+   * sending to all others (links.md 5.5).
+   * @param everyMember skips only observers.
    * @param now the default is the time of the last input.
    */
   congested(
@@ -704,17 +724,44 @@ export class Harmony {
     everyMember = false,
     now?: number,
   ): boolean {
-    if (uuid !== undefined) return this.mustWait(uuid, undefined)
     const state = this.#state
+    if (uuid !== undefined) {
+      const peer = state.peers.get(uuid)
+      return peer?.present === true && mustProgramWait(state, peer)
+    }
     if (group === undefined) return mustWaitForAnyPeer(state, everyMember)
     if (state.mailboxLimiter.policyOf(group) === 'keep-latest')
       return this.#waitsForAllMembers(group)
 
     const members = state.groups.members(group)
     if (members === undefined) return false
-    if (everyMember) return mustWaitForAnyMember(members)
+    if (everyMember) return mustWaitForAnyMember(state, members)
     const at = now === undefined ? state.now : state.clock.peek(now, state.sweepAt)
-    return mustWaitForGroup(state, members, at)
+    return mustWaitForGroup(state, group, at)
+  }
+
+  /** The peers whose queues have reached the fixed limits of congested(). */
+  congestedPeers(): Uuid[] {
+    return [...this.#state.peers.values()].flatMap(({ uuid, mailbox }) =>
+      mailbox.congested ? uuid : [],
+    )
+  }
+
+  /**
+   * The peers that would be dropped if this message were sent to the peer `uuid`, or else to
+   * `group`. Visitors and the members of a group with an overflow policy are left out.
+   */
+  endangeredBy(content: Frames, uuid: Uuid | undefined, group: string | undefined): Peer[] {
+    const { mailboxLimiter, peers } = this.#state
+    const bytes = sizeOf(content)
+    if (mailboxLimiter.isHarmless(bytes)) return []
+    if (group !== undefined && mailboxLimiter.policyOf(group) !== undefined) return []
+
+    const receivers = uuid === undefined ? [...this.#members(group)] : [peers.get(uuid)]
+    return receivers
+      .flatMap((peer) => (peer?.present && mailboxLimiter.endangered(peer, bytes, peers)) || [])
+      .filter((peer) => !isVisitor(peer))
+      .map((peer) => peer.view())
   }
 
   /**
@@ -737,8 +784,13 @@ export class Harmony {
    * (links.md 6.5).
    */
   #waitsForAllMembers(group: string): boolean {
-    for (const { mailbox } of this.#members(group)) if (!mailbox.latest?.has(group)) return false
-    return this.peerCount(group) > 0
+    let hasMember = false
+    for (const { mailbox, isObserver } of this.#members(group)) {
+      if (isObserver) continue
+      if (!mailbox.latest?.has(group)) return false
+      hasMember = true
+    }
+    return hasMember
   }
 
   /** Whether a sender has to wait for its turn before it sends more to a peer (links.md 5). */
@@ -818,14 +870,6 @@ export class Harmony {
     }
     const unheard = pendingConnections.tokenOf(uuid)
     return unheard === undefined ? undefined : { token: unheard, received: 0 }
-  }
-
-  /** Follows the last message to the peer `uuid`, or else to the members of `group`. */
-  watchQueues(uuid: Uuid | undefined, group: string | undefined): QueueWatch {
-    const peers = uuid === undefined ? [...this.#members(group)] : [this.#state.peers.get(uuid)]
-    const watches = peers.flatMap((peer) => peer?.mailbox.watchQueue() ?? [])
-    const connections = peers.flatMap((peer) => peer?.outboundId ?? [])
-    return { connections, isQueued: () => watches.some((isQueued) => isQueued()) }
   }
 
   /** Like messages(), but the object stays current. */

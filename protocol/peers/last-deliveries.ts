@@ -4,19 +4,41 @@
 
 import { NO_BYTES, type Uuid } from '../base/bytes.ts'
 import type { QueuePosition } from '../base/queue-position.ts'
+import { NEVER } from '../base/time.ts'
 import { EXIT_GROUP } from '../channels/channels.ts'
+import { BRIDGED_HEADER, BROWSER_HEADER, isVisitor } from '../zre/zre.ts'
 import type { ConnectionId } from './peer/connection-states.ts'
 import type { PeerRecord } from './peer/peer-record.ts'
-import type { SendTag } from './peer/tracked-sends.ts'
+import type { TrackedKind } from './peer/tracked-sends.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
 import { requestZreConfirmation, sendAllLatest } from './rules/outgoing-messages.ts'
 
-/** A tracked send that a peer may not have received. */
-export interface UnconfirmedSend {
+/** What a peer may not have received. */
+export interface Owed {
   /** The name of the peer. */
   readonly name: string
-  readonly tag: SendTag
+  /** An upper bound for the messages of the program. */
+  readonly messageCount: number
+  /** Whether a live value of the program is among it. */
+  readonly hasValue: boolean
 }
+
+/** A peer that a stop waits for. */
+export interface AwaitedPeer extends Owed {
+  /** Whether it may take as long as it needs. Other peers get only a moment. */
+  readonly isRecipient: boolean
+}
+
+/** One wait for confirmations. */
+export interface DeliveryWatch {
+  /** The peers that are here, and have yet to confirm something. */
+  awaited(): AwaitedPeer[]
+  /** The peers that awaited() has seen exit without a confirmation. */
+  readonly exited: readonly Owed[]
+}
+
+/** The positions that a peer has to confirm. */
+type Goal = Readonly<Record<TrackedKind | 'messageCount' | 'other', number>>
 
 /**
  * The last deliveries of one node; get them from `Harmony.lastDeliveries`. Methods that send
@@ -31,12 +53,10 @@ export class LastDeliveries {
 
   // Tracking sends while the node runs.
 
-  /**
-   * Tracks the last message to a peer, so that a stop waits for it. whisper() and shout() do the
-   * same if they get a tag.
-   */
-  trackLastSend(uuid: Uuid, tag: SendTag): void {
-    this.#state.peers.get(uuid)?.mailbox.trackLastSend(tag)
+  /** Tracks the last message to a peer, so that a stop waits for it. */
+  trackLastSend(uuid: Uuid, kind: 'result' | 'value'): void {
+    const mailbox = this.#state.peers.get(uuid)?.mailbox
+    if (mailbox !== undefined) mailbox.tracked[kind] = mailbox.contentCount
   }
 
   /** The position behind the last message to a peer, for a later call of handleRead(). */
@@ -50,7 +70,11 @@ export class LastDeliveries {
    * call. So it has read all earlier messages too, and an exit cannot lose them (harmony.md 6.11).
    */
   handleRead(position: QueuePosition): void {
-    this.#state.peers.get(position.uuid)?.mailbox.handleRead(position)
+    const mailbox = this.#state.peers.get(position.uuid)?.mailbox
+    // The position was noted when the message was queued. If earlier messages were dropped from the
+    // queue after that, it can lie beyond all that was written, and then it proves nothing.
+    if (mailbox !== undefined && position.contents <= mailbox.writtenContentCount)
+      mailbox.tracked.handleAnswer(position)
   }
 
   // Before stop().
@@ -63,37 +87,9 @@ export class LastDeliveries {
     sendAllLatest(this.#state)
   }
 
-  /** Asks each peer with an unconfirmed tracked send to confirm it (harmony.md 6.8). */
-  requestConfirmations(ignored?: SendTag): void {
-    for (const { peer } of this.#watchTrackedSends(ignored))
-      requestZreConfirmation(this.#state, peer)
-  }
-
-  /**
-   * Follows the sends that are tracked now. It sends nothing: see requestConfirmations().
-   * @param ignored a tag whose sends do not count.
-   * @returns a function that lists the last unconfirmed send to each peer that is still present.
-   */
-  watchUnconfirmed(ignored?: SendTag): () => UnconfirmedSend[] {
-    const watches = this.#watchTrackedSends(ignored)
-    return () =>
-      watches.flatMap(({ peer, unconfirmedTag }) => {
-        const tag = unconfirmedTag()
-        return tag && peer.present ? { name: peer.name, tag } : []
-      })
-  }
-
-  #watchTrackedSends(
-    ignored: SendTag | undefined,
-  ): { readonly peer: PeerRecord; readonly unconfirmedTag: () => SendTag | undefined }[] {
-    return [...this.#state.peers.values()]
-      .map((peer) => ({ peer, unconfirmedTag: peer.mailbox.watchTrackedSend(ignored) }))
-      .filter(({ peer, unconfirmedTag }) => peer.present && unconfirmedTag())
-  }
-
   /**
    * Asks the peers that are not Lyre nodes whether they have read everything, because they discard
-   * unread messages when they get our GOODBYE (harmony.md 6.6). Then wait for `isReadyForGoodbye`.
+   * unread messages when they get our GOODBYE (harmony.md 6.6).
    */
   askForeignPeers(): void {
     for (const peer of this.#state.peers.values())
@@ -101,44 +97,69 @@ export class LastDeliveries {
   }
 
   /**
-   * False while a peer has not answered askForeignPeers(), or while messages wait for a Lyre peer
-   * whose connection has broken and may come back.
+   * Asks peers to confirm what they have been sent so far, and follows their answers. Later
+   * messages do not count (harmony.md 6.6 to 6.8).
+   * @param options `isEverythingAwaited`: whether the messages of libraries count too.
    */
-  get isReadyForGoodbye(): boolean {
+  requestConfirmations({ isEverythingAwaited = false } = {}): DeliveryWatch {
+    const goals = new Map<PeerRecord, Goal & { readonly epoch: number }>()
+    const lastSeen = new Map<PeerRecord, AwaitedPeer>()
+    const exited: Owed[] = []
+
+    this.askForeignPeers()
     for (const peer of this.#state.peers.values()) {
-      if (isForeign(peer) ? peer.mailbox.awaitsConfirmingPing : isInterrupted(peer)) return false
+      if (!peer.present) continue
+      const { mailbox, epoch, resumable } = peer
+      const other = isEverythingAwaited && resumable ? mailbox.contentCount : 0
+      const goal = { ...mailbox.tracked, other, epoch }
+      goals.set(peer, goal)
+      if (isOpen(peer, goal.message, goal.result, goal.value, goal.latest))
+        requestZreConfirmation(this.#state, peer)
     }
-    return true
+
+    const awaited = (): AwaitedPeer[] => {
+      for (const [peer, goal] of goals) {
+        const isHere = peer.present && peer.epoch === goal.epoch
+        const open = isHere ? awaitedOf(peer, goal) : undefined
+        const last = lastSeen.get(peer)
+        if (!isHere && last !== undefined) exited.push(last)
+        if (open === undefined) lastSeen.delete(peer)
+        else lastSeen.set(peer, open)
+      }
+      return [...lastSeen.values()]
+    }
+    return { awaited, exited }
   }
 
-  /**
-   * Follows all messages so far, tracked or not (harmony.md 6.7).
-   * @returns a function that says whether the Lyre peers have confirmed them.
-   */
-  watchDelivery(): () => boolean {
-    const watches = [...this.#state.peers.values()]
-      .filter((peer) => peer.resumable)
-      .map((peer) => ({ peer, isDelivered: peer.mailbox.watchDelivery() }))
-    return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
+  /** What the present peers have not confirmed. */
+  listUnconfirmed(): Owed[] {
+    return this.#list(({ mailbox }) => mailbox.settledContentCount)
   }
 
   // When the process exits without stop(), and nothing can wait for a confirmation.
 
   /**
-   * Lists the last tracked send to each peer that the exit may lose.
+   * Lists what the exit may lose.
    * @param isFlushed says whether the operating system can deliver all that was written to a
    *   connection after the process has ended, given that the peer has read all but `unreadBytes`.
-   * @param ignored a tag whose sends do not count.
    */
-  listUnsent(
-    isFlushed: (connection: ConnectionId, unreadBytes: number) => boolean,
-    ignored?: SendTag,
-  ): UnconfirmedSend[] {
-    return [...this.#state.peers.values()].flatMap(({ name, present, outboundId, mailbox }) => {
-      const hasLeft = outboundId !== undefined && isFlushed(outboundId, mailbox.unreadBytes)
-      const tag = hasLeft ? mailbox.queuedTag(ignored) : mailbox.unreadTag(ignored)
-      return tag && present ? { name, tag } : []
+  listUnsent(isFlushed: (connection: ConnectionId, unreadBytes: number) => boolean): Owed[] {
+    return this.#list(({ outboundId, mailbox }) => {
+      const { settledContentCount, tracked, inFlight } = mailbox
+      const { contents = -1, bytes = 0 } = tracked.answered ?? {}
+      // An answer is of no use if the peer has confirmed later messages since.
+      const unreadBytes = contents >= settledContentCount ? inFlight.position - bytes : NEVER
+      const hasLeft = outboundId !== undefined && isFlushed(outboundId, unreadBytes)
+      return hasLeft ? mailbox.writtenContentCount : Math.max(contents, settledContentCount)
     })
+  }
+
+  /** @param safeCountOf how many messages of the application a peer is sure to get. */
+  #list(safeCountOf: (peer: PeerRecord) => number): Owed[] {
+    return [...this.#state.peers.values()]
+      .filter(({ present, isObserver }) => present && !isObserver)
+      .map((peer) => owedOf(peer, peer.mailbox.tracked, safeCountOf(peer)))
+      .filter(({ messageCount, hasValue }) => messageCount > 0 || hasValue)
   }
 
   /**
@@ -157,6 +178,44 @@ export class LastDeliveries {
       } else mailbox.push({ type: 'goodbye', bytes: 0, referenceCount: 0 })
     }
   }
+}
+
+/** Undefined if the peer has confirmed all that a stop waits for. */
+function awaitedOf(peer: PeerRecord, goal: Goal): AwaitedPeer | undefined {
+  const { mailbox } = peer
+  // The library of a foreign peer confirms messages before its program has read them.
+  const isUnread = isForeign(peer) && mailbox.awaitsConfirmingPing
+  const isOwed = isOpen(peer, goal.message, goal.result) || (isUnread && goal.message > 0)
+  const isPending = isOpen(peer, goal.value, goal.latest, goal.other) || isInterrupted(peer)
+  if (!(isOwed || isUnread || isPending) || peer.isObserver) return undefined
+
+  const owed = owedOf(peer, goal, mailbox.settledContentCount)
+  return { ...owed, isRecipient: isOwed && !isTransient(peer) }
+}
+
+function owedOf(
+  { name, mailbox }: PeerRecord,
+  { message, messageCount, value }: Pick<Goal, 'message' | 'messageCount' | 'value'>,
+  safeCount: number,
+): Owed {
+  const unsafeCount = Math.min(message, mailbox.contentCount) - safeCount
+  return {
+    name,
+    messageCount: Math.max(0, Math.min(messageCount, unsafeCount)),
+    hasValue: Math.min(value, mailbox.contentCount) > safeCount,
+  }
+}
+
+/** Whether one of these positions is unconfirmed. Dropped messages move them forward. */
+function isOpen({ mailbox }: PeerRecord, ...positions: readonly number[]): boolean {
+  return Math.min(Math.max(...positions), mailbox.contentCount) > mailbox.settledContentCount
+}
+
+/**
+ * Commands, tabs and bridged devices come and go without notice, so no stop waits long for them.
+ */
+function isTransient(peer: PeerRecord): boolean {
+  return isVisitor(peer) || BROWSER_HEADER in peer.headers || BRIDGED_HEADER in peer.headers
 }
 
 /** Whether messages wait until this node is connected to a peer again. */

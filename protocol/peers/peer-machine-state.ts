@@ -11,6 +11,7 @@ import type { Headers } from '../zre/zre.ts'
 import { DeliveryConfirmations } from './delivery/delivery-confirmations.ts'
 import { LongQueues } from './delivery/long-queues.ts'
 import { MailboxLimiter } from './delivery/mailbox-limiter.ts'
+import { SlowReceivers } from './delivery/slow-receivers.ts'
 import { ConnectionTable } from './dialling/connection-table.ts'
 import { DialScheduler } from './dialling/dial-scheduler.ts'
 import { DiscoveryProgress } from './dialling/discovery-progress.ts'
@@ -67,6 +68,7 @@ export class PeerMachineState {
   readonly groups: Groups
   readonly stalledSessions = new StalledSessions()
   readonly longQueues = new LongQueues(this.confirmations)
+  readonly slowReceivers = new SlowReceivers()
   readonly mailboxLimiter: MailboxLimiter
   readonly probes = new ProbeTable()
   readonly refusals: RefusedEndpoints

@@ -283,13 +283,14 @@ export class Callee {
       for (const call of calls) {
         if (call.isAborted) continue
         if (hasStarted(call) && !call.isStream) finishing.push(call)
-        else this.#drop(call)
+        else this.drop(call)
       }
     }
     return finishing
   }
 
-  #drop(call: IncomingCall): void {
+  /** Ends a call of a stopping node without an answer. */
+  drop(call: IncomingCall): void {
     this.#leaveCaller(call)
     this.#abort(call)
   }
@@ -303,7 +304,7 @@ export class Callee {
     for (const { calls } of this.#callers.values()) {
       for (const call of calls.values()) {
         if (call.isAborted) continue
-        this.#drop(call)
+        this.drop(call)
       }
     }
   }
@@ -334,7 +335,7 @@ export class Callee {
     call.isStream = true
     call.untaken = []
     this.#send(call, encodeCallMessage({ type: 'stream', id: call.id }))
-    if (this.#isStopping && !call.isAborted) this.#drop(call)
+    if (this.#isStopping && !call.isAborted) this.drop(call)
   }
 
   /**

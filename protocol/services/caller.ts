@@ -6,6 +6,7 @@ import { LinkedQueue } from '../base/linked-queue.ts'
 import type { QueuePosition } from '../base/queue-position.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import type { Frames } from '../zre/zre.ts'
+import { withCopiedBytes } from './answer-copies.ts'
 import {
   type CalleeMessage,
   type CallHead,
@@ -165,6 +166,14 @@ export class OutgoingCall {
   }
 }
 
+interface CallerOptions {
+  readonly uuid: Uuid
+  /** It has to be above the ids of earlier nodes with the same uuid. */
+  readonly firstId: number
+  /** Whether the program never changes the bytes in its arguments. */
+  readonly isZeroCopy?: boolean
+}
+
 /** The calls of one node to others. */
 export class Caller {
   readonly servers: Servers
@@ -176,16 +185,14 @@ export class Caller {
   /** The shortest timeout with which the application may call each service. */
   readonly #expected = new RecentMap<string, number>(SERVICES_MAX)
   #nextId: number
+  readonly #isZeroCopy: boolean
   #dueAt = Number.POSITIVE_INFINITY
 
-  /** @param firstId has to be above the ids of earlier nodes with the same uuid. */
-  constructor(
-    { uuid, firstId }: { readonly uuid: Uuid; readonly firstId: number },
-    handlers: CallerHandlers,
-  ) {
+  constructor({ uuid, firstId, isZeroCopy = false }: CallerOptions, handlers: CallerHandlers) {
     this.servers = new Servers(uuid)
     this.#handlers = handlers
     this.#nextId = firstId
+    this.#isZeroCopy = isZeroCopy
   }
 
   /** How many calls have not ended. */
@@ -226,10 +233,12 @@ export class Caller {
     // A toJSON() of the application may make another call, which takes the next id.
     const encoded = encodeCallValue(args)
     const id = this.#nextId
-    const content = encodeCallMessage(
+    const frames = encodeCallMessage(
       { type: 'call', id, service, method, value: args, isIdempotent },
       encoded,
     )
+    // A call may wait for a server or be sent again, while the program reuses its buffers.
+    const content = this.#isZeroCopy ? frames : withCopiedBytes(frames)
 
     // Check the size now: if the call has to wait for a server, a later error would not reach the
     // caller.

@@ -3,7 +3,6 @@
 // Spec: calls.md.
 
 import { cut, fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
-import { hasOwnedFrames, shareFrame } from '../base/frame-ownership.ts'
 import { type JsonSize, measureJson } from '../base/json-size.ts'
 import { fromExactData, toExactData } from '../base/tagged-json.ts'
 import { type Frames, fits } from '../zre/zre.ts'
@@ -257,8 +256,6 @@ export function encodeCallMessage(
   }
 
   if (encoded === undefined) return [writer.finish()]
-  // Calls and answers are kept, to be sent later or again.
-  if (hasOwnedFrames) encoded.frames.forEach(shareFrame)
   return [writer.bytes(utf8(encoded.text)).finish(), ...encoded.frames]
 }
 

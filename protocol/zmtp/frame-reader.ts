@@ -3,8 +3,7 @@
 
 import { NO_BYTES } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { OWNED_BYTES_MIN } from '../base/frame-ownership.ts'
-import { CAN_FREE, freeBuffer } from '../base/free-buffer.ts'
+import { freeBuffer } from '../base/free-buffer.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 
 // The bits of a frame's first byte. Other bits are ignored, as by libzmq (zmtp.md 3.1).
@@ -35,9 +34,9 @@ const WINDOW_BYTES_MAX = 131_072
 /**
  * After a frame of this size, the read window shrinks, so that the next frame is read directly into
  * its own buffer without a copy. That costs one more read, so the threshold is lower for a program
- * that would copy a view anyway, or that can free the buffer.
+ * that would copy a view anyway.
  */
-const LARGE_BYTES = CAN_FREE ? OWNED_BYTES_MIN : WINDOW_BYTES_MAX
+const LARGE_BYTES = 65_536
 const LARGE_COPIED_BYTES = 32_768
 /** After a read of at most this size, the connection counts as quiet and frees its buffer. */
 const QUIET_BYTES_MAX = 512

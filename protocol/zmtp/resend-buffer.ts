@@ -3,7 +3,7 @@
 // Spec: zmtp.md 8.
 
 import { NO_BYTES } from '../base/bytes.ts'
-import { confirmFrame, hasOwnedFrames, shareFrame } from '../base/frame-ownership.ts'
+import { SendBuffers } from '../base/send-buffers.ts'
 import {
   COMMAND,
   LONG,
@@ -75,7 +75,7 @@ export class ResendBuffer {
       const { length } = parts[first] as Uint8Array
       if (this.#from + length > position) break
       this.#from += length
-      if (hasOwnedFrames) confirmFrame(parts[first] as Uint8Array)
+      SendBuffers.confirm(parts[first] as Uint8Array)
       parts[first] = NO_BYTES
     }
     if (first === parts.length || first >= GAPS_MAX) {
@@ -108,8 +108,7 @@ export class ResendBuffer {
         // A large body is a separate part, which follows that of its header.
         const isApart = at + size > part.length
         const body = isApart ? (parts[++index] as Uint8Array) : part.subarray(at, at + size)
-        // Two connections have that body from now on, and both could confirm it.
-        if (isApart) shareFrame(body)
+        if (isApart) SendBuffers.abandon(body)
         else at += size
         if ((flags & COMMAND) !== 0) continue
         frames.push(body)

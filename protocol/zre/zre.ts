@@ -32,6 +32,19 @@ export function isVisitor({ headers }: { readonly headers: Headers }): boolean {
   return headers[VISITOR_HEADER] === 'yes'
 }
 
+/** The header of a visitor that joins groups which its user has not named, only to display them. */
+export const OBSERVER_HEADER = 'lyre-observer'
+/**
+ * The header that marks a node of a bridge, such as a proxy for something on the broker. A bridge
+ * never exports such a node.
+ */
+export const BRIDGED_HEADER = 'lyre-bridged'
+
+/** Whether a peer is a visitor that does not count as a member of its groups. */
+export function isObserver({ headers }: { readonly headers: Headers }): boolean {
+  return headers[OBSERVER_HEADER] === 'yes'
+}
+
 /**
  * The header that marks the node of a browser tab. Its value is the uuid of the node that serves
  * the page.

@@ -5,7 +5,6 @@
 import { channelOfGroup, hasChannelPrefix } from '../../protocol/channels/channels.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
-import { ownSenderOf } from '../../src/node/own-sender.ts'
 import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/node/reporting/events.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
@@ -147,7 +146,7 @@ export class ApplicationFaults {
     const kind = random.pick(this.#faults.readers)
     const node = this.#simulation.node(lyre)
     const from = this.#counts.get(lyre) ?? 0
-    const reading = { stream: ownSenderOf(lyre).events(), node, from, readCount: 0 }
+    const reading = { stream: lyre.events(), node, from, readCount: 0 }
     this.#readings.push(reading)
     if (kind === 'slow') void this.#readSlowly(reading, random)
   }

@@ -5,7 +5,6 @@
 import { utf8 } from '../../protocol/base/bytes.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
-import { ownSenderOf } from '../../src/node/own-sender.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import { OPEN_NETWORK, type RunNetwork } from '../checker/checked-nodes.ts'
 import { SLOT_HEADER } from '../checker/encryption-checks.ts'
@@ -221,15 +220,15 @@ abstract class TalkingWorkload implements Workload {
   }
 
   protected whisper(slot: NodeSlot, uuid: string, random: Random): void {
-    ownSenderOf(slot.lyre).whisper(uuid, this.content(random, HOPS_MAX))
+    slot.lyre.whisper(uuid, this.content(random, HOPS_MAX))
   }
 
   protected shout(slot: NodeSlot, group: string, random: Random, hops = HOPS_MAX): void {
-    ownSenderOf(slot.lyre).shout(group, this.content(random, hops))
+    slot.lyre.shout(group, this.content(random, hops))
   }
 
   protected toggle({ lyre }: NodeSlot, group: string): void {
-    if (!ownSenderOf(lyre).join(group)) lyre.leave(group)
+    if (!lyre.join(group)) lyre.leave(group)
   }
 
   /**
@@ -412,7 +411,7 @@ class Flood extends TalkingWorkload {
 
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 3] as string)
+    slot.lyre.join(GROUPS[slot.index % 3] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -445,14 +444,14 @@ class Flood extends TalkingWorkload {
     const [head] = this.content(this.random, 0)
     const bytes = new Uint8Array(1_048_576)
     if (head !== undefined) bytes.set(head.subarray(0, HEAD_BYTES))
-    ownSenderOf(slot.lyre).shout(group, bytes)
+    slot.lyre.shout(group, bytes)
   }
 }
 
 class FlashCrowd extends TalkingWorkload {
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 5] as string)
+    slot.lyre.join(GROUPS[slot.index % 5] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -486,7 +485,7 @@ class Rolling extends TalkingWorkload {
 
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 3] as string)
+    slot.lyre.join(GROUPS[slot.index % 3] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -513,7 +512,7 @@ class Rolling extends TalkingWorkload {
 class Sleepers extends TalkingWorkload {
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 3] as string)
+    slot.lyre.join(GROUPS[slot.index % 3] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -535,7 +534,7 @@ class Roam extends TalkingWorkload {
 
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 3] as string)
+    slot.lyre.join(GROUPS[slot.index % 3] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -627,7 +626,7 @@ class Logs extends Roam {
 class Soak extends TalkingWorkload {
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 10] as string)
+    slot.lyre.join(GROUPS[slot.index % 10] as string)
   }
 
   protected act(runNodes: RunNodes): void {

@@ -13,6 +13,7 @@ import type {
   StreamHandlers,
   Timer,
 } from '../../src/host/host.ts'
+import { createAsyncStore } from './async-store.ts'
 import { createCiphers, mix } from './ciphers.ts'
 import { ClockTimer, type VirtualClock } from './clock.ts'
 import { VirtualDatagramSocket } from './datagrams.ts'
@@ -36,6 +37,7 @@ export function createHost(
   const files = createFileSystem(process)
   return {
     clock: createClock(process),
+    createAsyncStore,
     datagrams: {
       open: async (options, handlers) => new VirtualDatagramSocket(process, options, handlers),
     },

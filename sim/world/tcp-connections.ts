@@ -2,6 +2,7 @@
 // OS keeps working while its process is paused. A side may learn late or never that the other one
 // is gone. Connections carry bytes or, for simulated-mesh-connection.ts, whole messages.
 
+import { CLOSED_BY_PEER } from '../../src/host/close-reasons.ts'
 import type { Address, Stream } from '../../src/host/host.ts'
 import { Bottleneck } from './bottleneck.ts'
 import type { ClockEntry } from './clock.ts'
@@ -25,9 +26,6 @@ import { SEGMENT_BYTES, TcpFlow } from './wifi/tcp.ts'
  * object.
  */
 const NONE = -1
-
-/** The reason of an orderly end. */
-export const CLOSED_BY_PEER = 'closed by the peer'
 
 /**
  * One side of a TCP connection. It holds its sent data until delivery, and is the clock entry for

@@ -24,7 +24,9 @@ export function bytesOf(data: DiskData): Uint8Array {
     throw new UsageError(`data has to be a string or a Uint8Array, not ${typeof data}`)
   }
   if (isFreed(data)) {
-    throw new UsageError('this data was freed or transferred: use it before you call freeContent()')
+    throw new UsageError(
+      'this data was transferred to another thread: use it before you transfer its buffer',
+    )
   }
   return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
 }

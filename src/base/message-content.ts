@@ -21,7 +21,8 @@ export interface ContentLimits {
 const HEADER_BYTES_MAX = 7 + TEXT_BYTES_MAX
 
 const NO_CONTENT = 'content has to be a string, a Uint8Array, or an array of these'
-const FREED = 'this content was freed or transferred: send it before you call freeContent()'
+const FREED =
+  'this content was transferred to another thread: send it before you transfer its buffer'
 
 /**
  * @param objectAdvice ends the message of the error if the content is or contains a plain object.

@@ -4,7 +4,7 @@
 import { internalsOf } from './internals.ts'
 
 interface WithSignal {
-  readonly shutdown: { noteSignal(): void }
+  readonly shutdown: { noteSignal(): void; readonly awaited: string[] }
 }
 
 /** The running or next stop of this node follows a signal. */
@@ -12,7 +12,14 @@ export function noteSignal(node: object): void {
   internalsOf<WithSignal>(node)?.shutdown.noteSignal()
 }
 
-/** Frameworks such as Next.js exit with 130 at SIGINT, and with 143 at SIGTERM. */
+/** What the running stop of a node waits for, such as the names of peers. */
+export function awaitedBy(node: object): string[] {
+  return internalsOf<WithSignal>(node)?.shutdown.awaited ?? []
+}
+
+/**
+ * These are the exit codes after SIGHUP, SIGINT and SIGTERM, also of frameworks such as Next.js.
+ */
 export function isSignalCode(exitCode: number): boolean {
-  return exitCode === 130 || exitCode === 143
+  return exitCode === 129 || exitCode === 130 || exitCode === 143
 }

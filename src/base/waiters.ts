@@ -13,6 +13,7 @@ interface Waiter {
   readonly attempt: () => boolean
   /** Rejects the promise with a Lyre error. A string becomes the message of a TimeoutError. */
   readonly fail: (error: string | Error) => void
+  readonly isForPeers: boolean
 }
 
 /** When to give up. `timeoutMs` may be Infinity. */
@@ -29,6 +30,8 @@ interface Condition<Found> {
   readonly late: () => string | Error
   /** Called when the wait ends for any reason, unless the condition was met at once. */
   readonly ended?: () => void
+  /** Whether it waits for peers to come, which is pointless once the node has begun to stop. */
+  readonly isForPeers?: boolean
 }
 
 /**
@@ -59,7 +62,7 @@ export class Waiters {
    */
   wait<Found>(
     { signal, timeoutMs, site }: WaitLimits,
-    { poll, late, ended }: Condition<Found>,
+    { poll, late, ended, isForPeers = false }: Condition<Found>,
   ): Promise<Found> {
     checkSignal(signal)?.throwIfAborted()
     checkTimeout(timeoutMs)
@@ -94,6 +97,7 @@ export class Waiters {
       })
 
       const waiter: Waiter = {
+        isForPeers,
         attempt: () => {
           const found = poll()
           if (found === undefined) return false
@@ -123,7 +127,7 @@ export class Waiters {
    * Rejects all pending promises. It takes a string, because creating an Error up front would slow
    * down stopping an idle node.
    */
-  reject(reason: string): void {
-    for (const waiter of this.#waiters) waiter.fail(reason)
+  reject(reason: string, { onlyForPeers = false } = {}): void {
+    for (const waiter of this.#waiters) if (waiter.isForPeers || !onlyForPeers) waiter.fail(reason)
   }
 }

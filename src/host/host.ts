@@ -55,6 +55,7 @@ export interface Host {
    * after the node has finished its work.
    */
   surface(error: unknown): void
+  createAsyncStore<Value>(): AsyncStore<Value>
   /**
    * Calls back at each uncaught exception, and when the process ends. It does
    * not keep the callback alive.
@@ -617,4 +618,11 @@ export interface DiskPaths {
   dirname(path: string): string
   basename(path: string): string
   isAbsolute(path: string): boolean
+}
+
+/** A value that follows a function through its awaits and callbacks, like an AsyncLocalStorage. */
+export interface AsyncStore<Value> {
+  run<Result>(value: Value, act: () => Result): Result
+  getStore(): Value | undefined
+  disable(): void
 }

@@ -20,8 +20,6 @@ import { contentFromJson, type JsonLine, peerValueToJson, valueFromJson } from '
 /** The result of a command. `stop`: the caller has to stop the node. */
 export type CommandReply = JsonLine | 'stop' | undefined
 
-type Sender = Pick<Lyre, 'join' | 'whisper' | 'shout' | 'set'>
-
 const PEER_COUNT: Field = (value) => {
   if (Number.isInteger(value) && Number(value) >= 0) return value
   throw new UsageError('count has to be an integer from 0')
@@ -50,16 +48,14 @@ export const NODE_COMMANDS: Readonly<Record<string, Shape>> = {
 
 /**
  * Executes one of NODE_COMMANDS.
- * @param sender by default the node itself, so that the command counts as one of a program.
  * @throws UsageError if the node refuses it; TimeoutError if its peers do not come.
  */
 export function runCommand(
   lyre: Lyre,
   command: Command,
   signal: AbortSignal,
-  sender: Sender = lyre,
 ): CommandReply | Promise<CommandReply> {
-  if (command.type !== 'waitForPeers') return execute(lyre, sender, command)
+  if (command.type !== 'waitForPeers') return execute(lyre, command)
   return waitForPeers(lyre, command.fields, signal)
 }
 
@@ -78,23 +74,23 @@ async function waitForPeers(
   }
 }
 
-function execute(lyre: Lyre, sender: Sender, { type, fields }: Command): CommandReply {
+function execute(lyre: Lyre, { type, fields }: Command): CommandReply {
   const object = fields[type] as string
   const { content } = fields as { content: (string | Uint8Array)[] }
 
   switch (type) {
     case 'join':
-      sender.join(object)
+      lyre.join(object)
       return undefined
     case 'leave':
       lyre.leave(object)
       return undefined
     case 'shout':
-      return { reply: type, group: object, count: sender.shout(object, content) }
+      return { reply: type, group: object, count: lyre.shout(object, content) }
     case 'whisper':
-      return whisper(lyre, sender, object, content)
+      return whisper(lyre, object, content)
     case 'set':
-      return void runSet(sender, fields)
+      return void runSet(lyre, fields)
     case 'values':
       return { reply: type, values: lyre.values(object || undefined).map(peerValueToJson) }
     case 'peers':
@@ -116,12 +112,7 @@ export function runSet(target: Pick<Lyre, 'set'>, { set: key, value, ...rest }: 
  * Sends a whisper. If the peer is not here, the count is 0, as in the API. If several peers have
  * the name, it is an error.
  */
-function whisper(
-  lyre: Lyre,
-  sender: Sender,
-  to: string,
-  content: (string | Uint8Array)[],
-): JsonLine {
+function whisper(lyre: Lyre, to: string, content: (string | Uint8Array)[]): JsonLine {
   const peers = peersOf(lyre, to)
   const [peer, ...others] = peers
   if (others.length > 0) {
@@ -129,7 +120,7 @@ function whisper(
     throw new UsageError(`${peers.length} peers have this name; use one of their uuids: ${uuids}`)
   }
   if (peer === undefined) return { reply: 'whisper', to, count: 0 }
-  return { reply: 'whisper', to, uuid: peer.uuid, count: sender.whisper(peer, content) }
+  return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
 }
 
 /**

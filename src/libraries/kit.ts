@@ -90,9 +90,8 @@ export type {
   Unsent,
 } from '../node/lifecycle/stop-participant.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'
-export { ownSenderOf } from '../node/own-sender.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
-export { listen, type StartedLoop, watchLoops } from '../node/reporting/library-listeners.ts'
+export { listen } from '../node/reporting/library-listeners.ts'
 export type { WarningEvent } from '../node/reporting/warning-event.ts'
 export type { WarningCode, WarningOptions } from '../node/reporting/warnings.ts'
 export { beginsAsPrivateKey } from '../node/security/private-keys.ts'
@@ -100,7 +99,7 @@ export { Histogram } from '../node/status/histogram.ts'
 export type { MetricSource } from '../node/status/library-metrics.ts'
 export type { MetricSample, Metrics } from '../node/status/metrics.ts'
 export { warnOfDates } from '../node/usage-warnings/dates.ts'
-export { isOwnCall, usageWarningsOf } from '../node/usage-warnings/usage-warnings.ts'
+export { usageWarningsOf } from '../node/usage-warnings/usage-warnings.ts'
 export { wantUnseen } from '../node/values/hidden-subscriptions.ts'
 export {
   type InputAt,
@@ -143,3 +142,5 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
 export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
   return requireInternals<WithValues>(lyre).openValues().list(key)
 }
+export type { LoopOwner } from '../node/lifecycle/work-context.ts'
+export { heldEventsOf, settingsOf, workContextOf } from '../node/node-internals.ts'

@@ -48,19 +48,25 @@ export class Scope {
    * start.
    */
   static overRestarts(lyre: Lyre, signal?: AbortSignal): Scope {
-    return new Scope(lyre, signal, true)
+    return new Scope(lyre, signal, 'over-restarts')
   }
 
-  constructor(lyre: Lyre, signal?: AbortSignal, outlivesStops = false) {
+  /** A scope that a stop closes only after the running rounds and calls, which may write to it. */
+  static ofStore(lyre: Lyre): Scope {
+    return new Scope(lyre, undefined, 'store')
+  }
+
+  constructor(lyre: Lyre, signal?: AbortSignal, kind?: 'over-restarts' | 'store') {
     this.lyre = lyre
     this.#warnings = new Warnings(lyre)
     this.own(() => {
       this.#warnings.close()
       this.setVersion(undefined)
     })
-    if (!outlivesStops) {
+    if (kind !== 'over-restarts') {
       this.#stopHooks = []
       const leave = joinStopOfRun(lyre, {
+        servesHandlers: kind === 'store',
         flush: (context) => this.#handleStop(context),
         end: () => this.close(),
       })

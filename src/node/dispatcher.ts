@@ -1,22 +1,29 @@
-// Routes the events of a node: first to its features, then to the streams and handlers of the
-// program.
+// Routes the events of a node: first to its features and libraries, then to the streams and
+// handlers of the program.
 
-import { OWNED_BYTES_MIN, ownFrame } from '../../protocol/base/frame-ownership.ts'
-import { CAN_FREE } from '../../protocol/base/free-buffer.ts'
-import { channelOfGroup } from '../../protocol/channels/channels.ts'
-import type { Frames } from '../../protocol/zre/zre.ts'
+import { EventEmitter } from 'eventemitter3'
+import { channelOfGroup, STARTING_GROUP } from '../../protocol/channels/channels.ts'
+import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { CallSite } from '../base/call-site.ts'
 import type { Waiters } from '../base/waiters.ts'
 import type { Host } from '../host/host.ts'
+import { BurstError } from './burst-error.ts'
 import type { Channels } from './channels/channels.ts'
 import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
+import type { WorkContext } from './lifecycle/work-context.ts'
 import type { Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
+import { Backlog } from './reporting/backlog.ts'
+import { Backlogs } from './reporting/backlogs.ts'
 import { EventStream } from './reporting/event-stream.ts'
 import type { HandlerEvent, LyreEvent, ReceivedMessage } from './reporting/events.ts'
+import { HeldEvents, type ProgramEvent } from './reporting/held-events.ts'
 import type { LibraryListeners } from './reporting/library-listeners.ts'
+import type { Problems } from './reporting/problems.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
+import { Warnings } from './reporting/warnings.ts'
+import { WatchedListeners } from './reporting/watched-listeners.ts'
 import type { HeardEvents } from './status/heard-events.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
 import type { UsageWarnings } from './usage-warnings/usage-warnings.ts'
@@ -33,7 +40,10 @@ interface DispatchingNode {
   readonly settings: Settings
   readonly hooks: SimulationHooks | undefined
   readonly waiters: Waiters
+  readonly problems: Problems
+  readonly harmony: Harmony
   readonly driver: Driver
+  readonly work: WorkContext
   readonly listeners: LibraryListeners
   readonly usageWarnings: UsageWarnings
   readonly observers: readonly (EventObserver | undefined)[]
@@ -45,24 +55,44 @@ interface DispatchingNode {
 }
 
 const SLOW_LOOP =
-  'a loop over events() reads too slowly, and has missed events. Move slow work out of the loop, ' +
-  'raise limits.eventsMax and limits.eventBytesMax, or use a feed for data that must not get ' +
-  'lost. If you no longer read the events, abort their signal'
+  'a loop over events() reads too slowly, and has missed events. Let its senders await drained(), ' +
+  'move slow work out of the loop, raise limits.eventBytesMax, or use a feed for data that must ' +
+  'not get lost. If you no longer read the events, abort their signal'
+
+/** It reaches only the program's handlers, while `Lyre.emit()` reaches libraries too. */
+const { emit: emitToProgram } = EventEmitter.prototype
 
 /** The events of one node. */
 export class Dispatcher {
+  readonly held = new HeldEvents((event) => this.#deliver(event))
+  readonly backlogs: Backlogs
+  readonly watchedListeners: WatchedListeners
   readonly #lyre: PublicNode
   readonly #node: DispatchingNode
+  readonly #warnings: Warnings
   readonly #streams = new Set<EventStream>()
-  /**
-   * The last warning that emit() dispatched. handleWarning() skips it, because the streams and the
-   * log already have it.
-   */
-  #ownWarning: WarningEvent | undefined
+  /** Whether the program has got the `stop` of the stop that is still under way. */
+  #hasAnnouncedStop = false
 
   constructor(lyre: PublicNode, node: DispatchingNode) {
     this.#lyre = lyre
     this.#node = node
+    this.#warnings = new Warnings(lyre, node.problems)
+    this.backlogs = new Backlogs({
+      warnings: this.#warnings,
+      now: () => node.host.clock.now(),
+      reportBehind: (sender) => {
+        node.harmony.reportBehind(sender, node.driver.commandTime())
+        node.driver.run()
+      },
+      reportCaughtUp: () => {
+        node.harmony.reportCaughtUp(node.driver.now())
+        node.driver.run()
+      },
+    })
+    this.watchedListeners = new WatchedListeners(new Backlog(this.backlogs, true), (error) =>
+      this.#takeError(error),
+    )
   }
 
   /** Whether the program gets the events of values. */
@@ -72,7 +102,8 @@ export class Dispatcher {
 
   /**
    * See `Lyre.events()`.
-   * @param site the program's call of that method. Undefined if Lyre itself reads the stream.
+   * @param site the program's call of that method. Undefined if Lyre passes the events on to
+   *   another process, which may ignore them.
    */
   openStream(signal: AbortSignal | undefined, site: CallSite | undefined): EventStream {
     const end = () => stream.end()
@@ -84,7 +115,8 @@ export class Dispatcher {
       if (site !== undefined) this.#node.usageWarnings.warnSoon('events-missed', SLOW_LOOP, site)
     }
 
-    const stream = new EventStream(this.#node.settings.limits, ended, overran)
+    const backlog = new Backlog(this.backlogs, site !== undefined)
+    const stream = new EventStream(this.#node.settings.limits, backlog, ended, overran)
     if (signal?.aborted) {
       stream.end()
     } else {
@@ -96,7 +128,6 @@ export class Dispatcher {
 
   /** A warning that a library has emitted also reaches the streams and the log. */
   handleWarning(warning: WarningEvent): void {
-    if (warning === this.#ownWarning) return
     const { driver, hooks } = this.#node
     driver.log.handleWarning(warning)
     // A stream has its `overrun` instead, whose count this warning must not raise.
@@ -107,12 +138,21 @@ export class Dispatcher {
 
   /** Passes an event of the driver to the features first, and then to the program. */
   dispatch(event: LyreEvent): void {
-    if (event.type === 'whisper' || event.type === 'shout') {
-      this.#dispatchMessage(event)
-      return
-    }
+    const { work } = this.#node
+    // The socket or the timer that has brought the event may have been created during some work.
+    if (work.isInUse && work.current !== undefined) work.outside(() => this.dispatch(event))
+    else if (event.type === 'whisper' || event.type === 'shout') this.#dispatchMessage(event)
+    else this.#dispatchChange(event)
+  }
 
-    for (const observer of this.#node.observers) observer?.handleEvent(event)
+  #dispatchChange(event: LyreEvent): void {
+    const { harmony, observers } = this.#node
+    if (event.type === 'enter' && harmony.hasJoined(event.peer.uuid, STARTING_GROUP))
+      this.held.holdPeer(event.peer.uuid)
+
+    for (const observer of observers) observer?.handleEvent(event)
+    if (event.type === 'leave' && event.group === STARTING_GROUP)
+      this.held.releasePeer(event.peer.uuid)
     // The groups of channels are not the program's.
     if ('group' in event && channelOfGroup(event.group) !== undefined) this.#settle()
     else this.emit(event)
@@ -125,14 +165,8 @@ export class Dispatcher {
     hooks?.handleEvent(given)
 
     const event = channels === undefined ? given : channels.take(given)
-    if (event === undefined || (rights.hasDevices && this.#isForbidden(event))) {
-      this.#settle()
-      return
-    }
-
-    if (CAN_FREE && event.content.some(isLarge))
-      this.handOver(event.content, this.#receiverCount(event.type))
-    this.emit(event)
+    if (event === undefined || (rights.hasDevices && this.#isForbidden(event))) this.#settle()
+    else this.emit(event)
   }
 
   #isForbidden(event: ReceivedMessage): boolean {
@@ -146,50 +180,69 @@ export class Dispatcher {
     this.#node.waiters.settle()
   }
 
-  /** Lets the receiver of a message free it, unless anything else gets the same frames. */
-  handOver(content: Frames, receiverCount: number): void {
-    const { hooks, settings } = this.#node
-    if (receiverCount !== 1 || hooks !== undefined || settings.wire !== undefined) return
-    content.forEach(ownFrame)
+  /** Gives an event to the libraries, and then to the program. */
+  emit(event: ProgramEvent): void {
+    if (this.#node.listeners.emit(event.type, event)) this.#node.hooks?.handleWake()
+    if (event.type === 'stop' && this.#hasAnnouncedStop) {
+      this.#hasAnnouncedStop = false
+      this.#settle()
+    } else if (this.held.isActive && event.type !== 'start') this.held.add(event)
+    else this.#deliver(event)
+    if (this.held.isActive) this.#node.waiters.settle()
   }
 
-  #receiverCount(type: 'whisper' | 'shout'): number {
-    return this.#lyre.listenerCount(type) + this.#node.listeners.countOf(type) + this.#streams.size
+  /**
+   * Gives the program the event `stop` although the stop is still under way, because programs
+   * switch their outputs off there. Libraries get it at the end.
+   */
+  announceStop(): void {
+    this.#hasAnnouncedStop = true
+    this.held.add({ type: 'stop' })
   }
 
-  /** Emits an event that only handlers get, not the streams of events(). */
-  emitToHandlers(event: HandlerEvent): void {
-    try {
-      if (this.#lyre.emit(event.type, event as never)) this.#node.hooks?.handleWake()
-    } catch (error) {
-      this.#node.host.surface(error)
+  /** Reports an error that a listener has thrown. */
+  surface(error: unknown): void {
+    if (!this.#takeError(error)) this.#node.host.surface(error)
+  }
+
+  /** A peer can cause a burst, so that error must not end the process. */
+  #takeError(error: unknown): boolean {
+    if (!(error instanceof BurstError)) return false
+    const text = `a listener has failed: ${error.message}`
+    this.#warnings.warn('burst-refused', text, { topic: '', error })
+    return true
+  }
+
+  #deliver(event: ProgramEvent): void {
+    const { hooks, channels, waiters } = this.#node
+    if (isForHandlersOnly(event)) {
+      if (this.#callHandlers(event)) hooks?.handleWake()
+      return
     }
-  }
 
-  /** Gives an event to the streams and handlers of the program. */
-  emit(event: LyreEvent): void {
     // A stream that a handler of `stop` opens is for the next start, so it must not end here.
     const ending = event.type === 'stop' ? [...this.#streams] : undefined
-    if (this.#streams.size > 0) for (const stream of this.#streams) stream.push(event)
-    // `heard` decides whether to wake a simulation. An exit counts if there are channels, because
-    // their handlers have already run.
-    let heard =
-      this.#streams.size > 0 || (this.#node.channels !== undefined && event.type === 'exit')
-    if (event.type === 'warning') this.#ownWarning = event
-    try {
-      // The cast is needed because TypeScript cannot tell that the event name and the event are the
-      // same member of the union.
-      if (this.#lyre.emit(event.type, event as never)) heard = true
-    } catch (error) {
-      this.#node.host.surface(error)
-    }
-    if (heard) this.#node.hooks?.handleWake()
-    this.#node.hooks?.handleEmitted(event)
-    this.#node.waiters.settle()
+    const hasStreams = this.#streams.size > 0
+    if (hasStreams) for (const stream of this.#streams) stream.push(event)
+    // A simulation has to wake up for an exit if there are channels, whose handlers have run.
+    const isHeard = this.#callHandlers(event) || hasStreams
+    if (isHeard || (channels !== undefined && event.type === 'exit')) hooks?.handleWake()
+    hooks?.handleEmitted(event)
+    waiters.settle()
     if (ending !== undefined) for (const stream of ending) stream.end()
+  }
+
+  /** @returns whether the event has a handler. */
+  #callHandlers(event: ProgramEvent): boolean {
+    try {
+      return emitToProgram.call(this.#lyre, event.type, event)
+    } catch (error) {
+      this.surface(error)
+      return false
+    }
   }
 }
 
-function isLarge(frame: Uint8Array): boolean {
-  return frame.length >= OWNED_BYTES_MIN
+function isForHandlersOnly(event: ProgramEvent): event is HandlerEvent {
+  return event.type === 'start' || event.type === 'heard' || event.type === 'problem'
 }

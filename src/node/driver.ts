@@ -19,7 +19,7 @@ import { UsageError } from '../errors.ts'
 import type { ProcessEnd } from '../host/host.ts'
 import { type AddressState, AddressWatcher } from './discovery/address-watcher.ts'
 import { endAtExit } from './ending/process-exit.ts'
-import { type RunningHandlers, Shutdown } from './ending/shutdown.ts'
+import { Shutdown } from './ending/shutdown.ts'
 import type { Linger } from './ending/stop-deadlines.ts'
 import type { ConnectionNotice, PeerChange } from './lifecycle/node-part.ts'
 import { NodeTimer } from './lifecycle/node-timer.ts'
@@ -35,7 +35,6 @@ import type { Status, StatusHandlers } from './status/status.ts'
 import type { MeshHandlers, MeshOptions } from './transport/mesh.ts'
 import { Mesh } from './transport/mesh.ts'
 import type { MeshApi, SimulationHooks } from './transport/simulation-hooks.ts'
-import type { ChangedBuffers } from './usage-warnings/changed-buffers.ts'
 import type { UsageWarnings } from './usage-warnings/usage-warnings.ts'
 
 /** The objects that exist between start() and stop(). */
@@ -56,13 +55,17 @@ export interface DriverHandlers {
   readonly waiters: Waiters
   /** Gives an event to the application, which may call the node. */
   readonly emit: (event: LyreEvent) => void
+  /** Waits until the node has met the running nodes, or the signal is aborted. It never rejects. */
+  readonly search: (signal: AbortSignal) => Promise<void>
   readonly started: () => void
+  /** Gives the program the event `stop` before the stop has ended. */
+  readonly announceStop: () => void
+  readonly hasKeptValue: () => boolean
   readonly clock: NodeClock
   readonly logExchange: LogChannel
   readonly problemsChanged: StatusHandlers['changed']
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
-  readonly changedBuffers: ChangedBuffers
   readonly usageWarnings: UsageWarnings
   /** Lets collectors get the records of the last run. It never rejects. */
   readonly deliverEarlierRun: (signal: AbortSignal) => Promise<void>
@@ -70,6 +73,8 @@ export interface DriverHandlers {
 
 /** Bytes that may wait in the operating system for one peer: enough to keep a fast network busy. */
 const BACKLOG_BYTES_MAX = 1_048_576
+
+const STOPPED = 'the node stopped during this wait'
 
 /** Runs one node, over all its starts and stops. Call run() after each command to Harmony. */
 export class Driver {
@@ -81,9 +86,9 @@ export class Driver {
   readonly #hooks: SimulationHooks | undefined
   readonly #waiters: Waiters
   readonly #emit: (event: LyreEvent) => void
+  readonly #search: (signal: AbortSignal) => Promise<void>
   readonly #started: () => void
   readonly #checked: () => void
-  readonly #changedBuffers: ChangedBuffers
   readonly #parts: NodeParts
   /** A field keeps this handler alive, because the host holds it only weakly. */
   readonly #endHandler: (end: ProcessEnd) => void
@@ -101,7 +106,7 @@ export class Driver {
   #stopCount = 0
   /**
    * The wait inside start() that stop() can cancel: the delivery of the previous run's log, or the
-   * search for an interface.
+   * search for an interface or for peers.
    */
   #opening: Pick<AddressWatcher, 'abandon'> | undefined
   #isDraining = false
@@ -124,9 +129,9 @@ export class Driver {
     this.#hooks = hooks
     this.#waiters = waiters
     this.#emit = emit
+    this.#search = handlers.search
     this.#started = started
     this.#checked = checked
-    this.#changedBuffers = handlers.changedBuffers
     this.#lastNow = Number.NEGATIVE_INFINITY
 
     this.#parts = new NodeParts(node, {
@@ -150,6 +155,13 @@ export class Driver {
       harmony: node.harmony,
       waiters,
       usageWarnings: handlers.usageWarnings,
+      clock: node.host.clock,
+      hasProgram: !node.settings.isInternal,
+      hasKeptValue: handlers.hasKeptValue,
+      announceStop: () => {
+        waiters.reject(STOPPED, { onlyForPeers: true })
+        handlers.announceStop()
+      },
       now: () => this.now(),
       run: () => this.run(),
       finishLog: () => this.#parts.log.finish(),
@@ -161,8 +173,8 @@ export class Driver {
   }
 
   /**
-   * The actual state on the network. Unlike `state`, it stays `started` until the goodbye, also
-   * during the hooks of beforeStop().
+   * The actual state on the network. Unlike `state`, it is `started` during the search of start(),
+   * and stays so until the goodbye.
    */
   get phase(): Diagnostics['state'] {
     return this.#phase
@@ -175,7 +187,8 @@ export class Driver {
   get state(): Diagnostics['state'] {
     const isEnding = this.#endings.size > 0
     if (this.#lastStart === undefined) return isEnding ? 'stopping' : 'stopped'
-    return !isEnding && this.#phase === 'started' ? 'started' : 'starting'
+    const hasSearched = this.#phase === 'started' && this.#opening === undefined
+    return !isEnding && hasSearched ? 'started' : 'starting'
   }
 
   get status(): Status {
@@ -282,7 +295,7 @@ export class Driver {
    * Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends
    * `lingerMs` at once.
    */
-  stop(linger: Linger, handlers: RunningHandlers): Promise<void> {
+  stop(linger: Linger, readers: Promise<unknown> | undefined): Promise<void> {
     if (this.#lastStart !== undefined) this.#endings.add(linger)
     this.#lastStart = undefined
     this.#stopCount++
@@ -290,10 +303,11 @@ export class Driver {
     return this.#jobs.take(async () => {
       this.#stopCount--
       try {
-        if (this.#running !== undefined) await this.#close(this.#running, linger, handlers)
+        if (this.#running !== undefined) await this.#close(this.#running, linger, readers)
         else if (this.#endings.has(linger)) await this.#closeUnstarted(linger)
       } finally {
         this.#endings.delete(linger)
+        if (this.#stopCount === 0) this.shutdown.forgetSignal()
       }
     })
   }
@@ -307,7 +321,12 @@ export class Driver {
     let mesh: MeshApi | undefined
 
     try {
-      if (this.#parts.log.takeEarlyEnd()) await this.#deliverEarlierLog(call)
+      // The previous run ended before its log records had reached a collector. They are delivered
+      // before the start, because this run may end just as quickly.
+      if (this.#parts.log.takeEarlyEnd()) {
+        await this.#waitInStart(call, this.#deliverEarlierRun)
+        call.signal?.throwIfAborted()
+      }
       for (const part of list) await part.prepare?.()
       mesh = this.#createMesh()
       const watcher = new AddressWatcher(host, settings, mesh)
@@ -340,22 +359,23 @@ export class Driver {
       throw error
     }
 
+    if (settings.searchMs > 0 && this.#stopCount === 0) await this.#waitInStart(call, this.#search)
     this.#started()
   }
 
-  /**
-   * The previous run ended before its log records had reached a collector. This delivers them
-   * before the start, because this run may end just as quickly. stop(), or the signal of start(),
-   * cancels the delivery.
-   */
-  async #deliverEarlierLog({ signal }: StartCall): Promise<void> {
-    const delivery = new AbortController()
-    const abandon = (): void => delivery.abort()
+  /** Runs a wait that stop(), or the signal of start(), cancels. */
+  async #waitInStart(
+    { signal }: StartCall,
+    wait: (signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    const waiting = new AbortController()
+    const abandon = (): void => waiting.abort()
     this.#opening = { abandon }
     const unlisten = onAbort(signal, abandon)
-    await this.#deliverEarlierRun(delivery.signal)
+    if (signal?.aborted) abandon()
+    await wait(waiting.signal)
     unlisten()
-    signal?.throwIfAborted()
+    this.#opening = undefined
   }
 
   /** Harmony starts only once the node has an address to announce to peers. */
@@ -363,8 +383,12 @@ export class Driver {
     if (ownEndpoints.length > 0) this.#node.harmony.start(endpoint, ownEndpoints, this.headers)
   }
 
-  #close({ mesh, timer }: Running, linger: Linger, handlers: RunningHandlers): Promise<void> {
-    return this.shutdown.run(linger, handlers, {
+  #close(
+    { mesh, timer }: Running,
+    linger: Linger,
+    readers: Promise<unknown> | undefined,
+  ): Promise<void> {
+    return this.shutdown.run(linger, readers, {
       mesh,
       leave: () => {
         this.#phase = 'stopping'
@@ -390,7 +414,7 @@ export class Driver {
 
   #emitStop(linger: Linger): void {
     this.#endings.delete(linger)
-    this.#waiters.reject('the node stopped during this wait')
+    this.#waiters.reject(STOPPED)
     this.#emit({ type: 'stop' })
   }
 
@@ -463,6 +487,9 @@ export class Driver {
       case 'close':
         this.#dispatchConnection(effect.connection, { type: 'closed', reason: effect.reason })
         mesh?.close(effect.connection)
+        break
+      case 'caught-up':
+        this.#waiters.settle()
         break
       case 'seed':
         this.#parts.discoveries.handleOutcome(effect)
@@ -537,6 +564,7 @@ export class Driver {
         harmony.handleConnection(connection, change, this.now())
         if (change.type === 'pong') wire?.handleAnswer(connection)
         this.run()
+        this.#waiters.settle()
       },
       activity: (connection, readAt, isUnfinished) =>
         harmony.handleActivity(connection, this.#since(readAt), isUnfinished),
@@ -557,7 +585,6 @@ export class Driver {
       sessionWith: (uuid) => harmony.sessionWith(uuid),
       written: (connection) => {
         this.#commandCount = 0
-        this.#changedBuffers.handleWritten(connection, this.#running?.mesh)
         harmony.handleWritten(connection, this.now())
         this.#waiters.settle()
         this.#arm()

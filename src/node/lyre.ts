@@ -12,7 +12,13 @@ import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { Synced } from '../../protocol/peers/sync/member-sync.ts'
 import type { Problem } from '../../protocol/status/status.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import { type Headers, ID_HEADER, INCARNATION_HEADER, isVisitor } from '../../protocol/zre/zre.ts'
+import {
+  type Headers,
+  ID_HEADER,
+  INCARNATION_HEADER,
+  isObserver,
+  isVisitor,
+} from '../../protocol/zre/zre.ts'
 import { checkObject, checkSignal, checkType } from '../base/argument-checks.ts'
 import { captureSite } from '../base/call-site.ts'
 import { noteLogged } from '../base/failure-observer.ts'
@@ -27,11 +33,8 @@ import { noteStandby } from '../base/work-observer.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, Host } from '../host/host.ts'
 import type { Channel } from './channels/channel.ts'
-import { checkGroup } from './commands.ts'
-import { awaitDrained, isCongested } from './congestion.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { Driver } from './driver.ts'
-import { LINGER_MS } from './ending/stop-deadlines.ts'
 import { type Round, repeat } from './lifecycle/periodic-loop.ts'
 import type { StopHook, StopParticipant } from './lifecycle/stop-participant.ts'
 import type { FindOptions, Found, List } from './lists/list-queries.ts'
@@ -43,9 +46,8 @@ import type { LyreLimits, LyreOptions } from './options/options.ts'
 import { checkLogLevel, copyNodeOptions, resolveOptions } from './options/settings.ts'
 import type { LyreEvents } from './reporting/events.ts'
 import { EVENT_NAMES, type LyreEvent, type OverrunEvent } from './reporting/events.ts'
-import { LOOP_STARTED } from './reporting/library-listeners.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
-import type { Sender } from './sender.ts'
+import { checkGroup, type Sender } from './sender.ts'
 import { deliverEarlierRun, isDeliveryVisitor } from './siblings/earlier-run-delivery.ts'
 import { createSibling } from './siblings/sibling-creation.ts'
 import { hooksOfSibling, type SiblingOptions } from './siblings/sibling-nodes.ts'
@@ -236,7 +238,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Joins the network. Resolves once other nodes can find this one. A started node stays as it is.
+   * Joins the network. Resolves once the node has met all running nodes, and after `searchMs` at
+   * the latest. Listeners that you add right after the `await` miss no event. A started node stays
+   * as it is.
    * If the machine has no interface, the node starts with the warning `no-interface`, and joins
    * when one comes up.
    * @param options if `signal` is aborted, the node stops again and start() rejects with the
@@ -267,13 +271,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Sends what is queued, says goodbye, leaves the network and emits `stop`. The node no longer
-   * keeps the process alive. You can start it again; it is then in the same groups. Its siblings
-   * stop with it. It also ends a start() that waits for an interface.
-   * @param options `lingerMs`: how long to wait for peers that read slowly, for running calls and
-   *   for the hooks of beforeStop(), in milliseconds. Default: 1,000. If you pass no `lingerMs`
-   *   and the handler of a feed is running, stop() first waits up to 30 seconds for that. An
-   *   aborted `signal` ends all waiting at once.
+   * Waits until peers have confirmed the program's messages or have exited, says goodbye and leaves
+   * the network. Running calls, rounds of every() and handlers of feeds get 30 seconds to return.
+   * The event `stop` does not wait for confirmations, calls or rounds. Afterwards the node no
+   * longer keeps the process alive. You can start it again; it is then in the same groups. Its
+   * siblings stop with it. It also ends the waits of a start().
+   * @param options `lingerMs`: the longest time for the whole stop, in milliseconds. An aborted
+   *   `signal` ends all waiting at once.
    * @throws UsageError if an option is wrong. The node then runs on.
    */
   async stop(
@@ -283,13 +287,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } = {},
   ): Promise<void> {
     warnOfUnknownOptions(this, 'stop()', options, { lingerMs: true, signal: true })
-    const { lingerMs = LINGER_MS } = options
+    const { lingerMs } = options
     const signal = checkSignal(options.signal ?? undefined)
-    if (!(lingerMs >= 0))
+    if (lingerMs !== undefined && !(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
     const startCount = this.#driver.startCount
-    const handlers = this.#driver.shutdown.begin(options.lingerMs)
-    const stopped = this.#driver.stop({ lingerMs, signal }, handlers)
+    const readers = this.#driver.shutdown.begin()
+    const stopped = this.#driver.stop({ lingerMs, signal }, readers)
     await (this.#node.siblings?.stopWith(stopped, { lingerMs, signal }) ?? stopped)
     this.#leaveFamily(startCount)
   }
@@ -314,8 +318,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Lets a library send what it has queued. Each stop() of a started or starting node calls all
    * hooks while the peers are still here, and waits for their promises before it says goodbye. If a
-   * hook throws or takes nine tenths of `lingerMs`, the node emits the warning `stop-hook-failed`
-   * and stops all the same.
+   * hook throws or takes 900 ms, or nine tenths of a given `lingerMs`, the node emits the warning
+   * `stop-hook-failed` and stops all the same.
    * @returns a function that removes the hook.
    * @throws UsageError if `hook` is no function.
    */
@@ -337,7 +341,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Calls `round` now, and then every `ms` milliseconds, until `signal` is aborted or the node
    * stops. Rounds never overlap, and stop() lets the last one end before it closes libraries such
    * as feeds. If a round throws, the node emits the warning `round-failed`, and the next round
-   * comes as usual.
+   * comes as usual. A loop that the work of whileLeader() starts also ends with its term.
    * @param options `name`: the loop's name in problem reports. Default: a name such as
    *   `every(5000)`.
    * @returns a promise that resolves when the loop has ended, and never rejects.
@@ -349,11 +353,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined } = {},
   ): Promise<void> {
     warnOfUnknownOptions(this, 'every()', options, { signal: true, name: true })
-    const { hooks, listeners } = this.#node
-    const loop = repeat(this, ms, round, options, { onError: hooks?.handleFailedRound })
-    if (listeners.countOf(LOOP_STARTED) > 0)
-      listeners.emit(LOOP_STARTED, { signal: options?.signal, site: captureSite(this.every) })
-    return loop
+    const { hooks, work } = this.#node
+    return repeat(this, ms, round, options, { onError: hooks?.handleFailedRound, work })
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */
@@ -368,7 +369,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if the name is wrong, or if the node is in too many groups.
    */
   join(group: string): boolean {
-    return this.#sender.join(group, this.join)
+    return this.#sender.join(group)
   }
 
   /**
@@ -378,33 +379,32 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   leave(group: string): boolean {
     checkGroup(group)
-    return channelOfGroup(group) === undefined && this.#node.commands.leave(group)
+    return channelOfGroup(group) === undefined && this.#sender.leaveAny(group)
   }
 
   /**
    * Sends a message to one peer.
    * @param peer the peer, its uuid or its name.
-   * @param content do not change a Uint8Array after this call: it is sent without a copy.
    * @returns 1 if the message was queued. 0 if the peer is not here, or if its queue exceeded a
    *   limit such as `limits.queueBytesMax`; the peer then exits with cause `limit`.
    * @throws UsageError if no peer or several have that name, or if the content exceeds
-   *   `limits.messageBytesMax` or `messageFramesMax`.
+   *   `limits.messageBytesMax` or `messageFramesMax`; also if the program sends more in one turn of
+   *   the event loop than the queue can hold, instead of awaiting drained().
    */
   whisper(peer: Uuid | string | Peer, content: Content): number {
-    return this.#sender.whisper(peer, content, this.whisper)
+    return this.#sender.whisper(peer, content)
   }
 
   /**
    * Sends a message to all peers in a group. The node itself need not be in the group.
-   * @param content do not change a Uint8Array after this call: it is sent without a copy.
    * @returns the number of peers for which the message was queued. Peers that miss it because of
-   *   the option `overflow` do not count. 0 if this device lacks the right `shout` for the group,
-   *   which is also the warning `forbidden`.
+   *   the option `overflow` do not count, nor does an open dashboard. 0 if this device lacks the
+   *   right `shout` for the group, which is also the warning `forbidden`.
    * @throws UsageError if the name of the group is wrong, or if the content exceeds a limit, as in
    *   whisper().
    */
   shout(group: string, content: Content): number {
-    return this.#sender.shout(group, content, this.shout)
+    return this.#sender.shout(group, content)
   }
 
   /**
@@ -426,13 +426,15 @@ export class Lyre extends EventEmitter<LyreEvents> {
    *   their keys.
    */
   set(key: string, value: unknown, options: ValueOptions = {}): void {
-    this.#sender.set(key, value, options, this.set)
+    this.#sender.set(key, value, options)
   }
 
   /**
    * The peers' values that this node has now: those of a key, of a pattern such as `room/*`, or all
-   * that it subscribes to. The node begins to exchange values at its first call of set(), values(),
-   * want() or `on('value')`, and they arrive a moment later. Use findValues() to wait for them.
+   * that it subscribes to. Right after start(), the list is complete. A node without the option
+   * `want` then ends the exchange of values until its first call of set(), values(), want(),
+   * events() or `on('value')`. After that they arrive a moment later. Use findValues() to wait for
+   * them.
    */
   values<Value = unknown>(key?: string): PeerValue<Value>[] {
     return this.#node.openLists().snapshot(this.#listOfValues<Value>(key))
@@ -502,7 +504,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     context?: unknown,
   ): this {
     this.#handleListener(type, handler)
-    return super.on(type, handler, context)
+    return super.on(type, this.#events.watchedListeners.wrap(handler), context)
   }
 
   override once<Type extends keyof LyreEvents>(
@@ -511,7 +513,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     context?: unknown,
   ): this {
     this.#handleListener(type, handler)
-    return super.once(type, handler, context)
+    return super.once(type, this.#events.watchedListeners.wrap(handler), context)
   }
 
   override addListener<Type extends keyof LyreEvents>(
@@ -520,6 +522,29 @@ export class Lyre extends EventEmitter<LyreEvents> {
     context?: unknown,
   ): this {
     return this.on(type, handler, context)
+  }
+
+  override removeListener<Type extends keyof LyreEvents>(
+    type: Type,
+    handler?: Handler<Type>,
+    context?: unknown,
+    once?: boolean,
+  ): this {
+    const held = handler && this.#events.watchedListeners.wrapperOf(handler)
+    return super.removeListener(type, held, context, once)
+  }
+
+  override off<Type extends keyof LyreEvents>(
+    type: Type,
+    handler?: Handler<Type>,
+    context?: unknown,
+    once?: boolean,
+  ): this {
+    return this.removeListener(type, handler, context, once)
+  }
+
+  override listeners<Type extends keyof LyreEvents>(type: Type): Handler<Type>[] {
+    return super.listeners(type).map((held) => this.#events.watchedListeners.originalOf(held))
   }
 
   #handleListener(type: keyof LyreEvents, handler: unknown): void {
@@ -541,7 +566,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       throw new UsageError(`endpoint has to be tcp://HOST:PORT, not ${given}`)
     }
     if (this.#driver.phase !== 'started') throw new UsageError('call start() before requirePeer()')
-    this.#node.commands.dial(uuid, endpoint)
+    this.#sender.dial(uuid, endpoint)
   }
 
   /** All peers that are here: they have entered and not exited. */
@@ -608,9 +633,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * Waits until at least `count` peers are here, or in `group` if you pass one.
-   * @param options `visitors: false` leaves out commands such as `lyre web` and `lyre watch`, which
-   *   join groups only to look at them. `timeoutMs`: how long to wait, in milliseconds. Default:
-   *   forever.
+   * @param options `visitors`: whether commands such as `lyre web` and `lyre watch` count. By
+   *   default, a command counts only in a group that its user has named. `timeoutMs`: how long to
+   *   wait, in milliseconds. Default: forever.
    * @returns these peers.
    * @throws TimeoutError after `timeoutMs`, or if the node stops; UsageError if start() is not
    *   called within 10 seconds; the signal's reason if it is aborted.
@@ -637,13 +662,14 @@ export class Lyre extends EventEmitter<LyreEvents> {
       throw new UsageError(`count has to be an integer from 0, not ${String(count)}`)
     }
 
-    const counted = (): Peer[] =>
-      this.#harmony.peers(group).filter((peer) => visitors !== false || !isVisitor(peer))
+    const counts = (peer: Peer): boolean => {
+      if (this.#events.held.hides(peer.uuid)) return false
+      return !isVisitor(peer) || (visitors ?? (group !== undefined && !isObserver(peer)))
+    }
+    const counted = (): Peer[] => this.#harmony.peers(group).filter(counts)
     const find = (): Peer[] | undefined => {
       if (this.#harmony.peerCount(group) < count) return undefined
       const peers = counted()
-      if (visitors === undefined && count > 0 && peers.every(isVisitor))
-        this.#node.openVisitorShouts().handleWait(group)
       return peers.length >= count ? peers : undefined
     }
 
@@ -653,6 +679,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       { signal, timeoutMs: leftMs, site },
       {
         poll: find,
+        isForPeers: true,
         late: () => {
           const found = counted().length
           const where = group === undefined ? '' : ` in group ${group}`
@@ -690,11 +717,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (group !== undefined) checkGroup(group)
 
     // With `once`, only the first call for a group waits until discovery has had its full time.
-    const synced = await this.#node
+    return this.#node
       .openLists()
       .sync({ group: group ?? '', name, listens: 'once', signal, timeoutMs })
-    if (name === undefined) this.#node.earlyShouts.handleSearched(group ?? '')
-    return synced
   }
 
   /**
@@ -712,9 +737,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * is long from a quarter of `limits.queueBytesMax` (at most 1 MiB) or of
    * `limits.queueMessagesMax` (at most 4,096 messages). If a queue is long only because of files,
    * feeds or other libraries, and few of your own messages are in flight, this returns false. The
-   * call is cheap enough to make after each message.
-   * @param options `everyMember`: also count the peers that do not answer. By default, one dead
-   *   machine does not hold up the others, so its queue can overflow.
+   * call is cheap enough to make after each message. It also returns true while the program of
+   * such a peer is behind with its messages, and once a second in a loop that never awaits.
+   * @param options `everyMember`: also count the peers that do not answer. By default, they count
+   *   only when their queues are nearly full.
    * @throws UsageError if `peer` is a name that no peer or several have.
    */
   congested(
@@ -725,21 +751,21 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } = {},
   ): boolean {
     const { peer, group, everyMember } = options ?? {}
-    if (peer !== undefined) return this.#harmony.congested(this.#sender.uuidOf(peer), group)
+    const { congestion } = this.#node
+    if (peer !== undefined) return congestion.isCongested(this.#sender.uuidOf(peer), group)
 
     // Loops call this for each message, so check for misspelt options only if neither `peer` nor
     // `group` is set.
     if (group === undefined) warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
-    return isCongested(this.#node, undefined, group, everyMember)
+    return congestion.isCongested(undefined, group, everyMember)
   }
 
   /**
    * Waits until congested() is false for the same options. Await this after every few messages of a
    * loop, so that no peer exceeds `limits.queueBytesMax` and is dropped. Also resolves if the peer
    * exits or the node stops.
-   * @param options `everyMember`: also wait for the peers that do not answer, until they return or
-   *   exit. Use it for data that must all arrive. `timeoutMs`: how long to wait, in milliseconds.
-   *   Default: forever.
+   * @param options `everyMember`: as for congested(). `timeoutMs`: how long to wait, in
+   *   milliseconds. Default: forever.
    * @throws TimeoutError after `timeoutMs`; the signal's reason if it is aborted.
    */
   async drained(
@@ -755,14 +781,14 @@ export class Lyre extends EventEmitter<LyreEvents> {
     warnOfUnknownOptions(this, 'drained()', options, QUEUE_OPTIONS)
     const { group, everyMember, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
     const uuid = options.peer === undefined ? undefined : this.#sender.uuidOf(options.peer)
-    await awaitDrained(this.#node, { uuid, group, everyMember }, { signal, timeoutMs })
+    await this.#node.congestion.drained({ uuid, group, everyMember }, { signal, timeoutMs })
   }
 
   /**
    * All events from now on: `for await (const event of lyre.events({ signal }))`. The loop ends
-   * after `stop`, or when the signal is aborted. If the loop reads too slowly, it misses events and
-   * gets an `overrun` with their number, and the node warns once. `value` events appear only once
-   * the node exchanges values with its peers, so call values() first if you want them.
+   * after `stop`, or when the signal is aborted. If the loop falls behind, congested() becomes true
+   * at its senders. If they go on, it misses events and gets an `overrun` with their number, and
+   * the node warns once.
    */
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -770,6 +796,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     checkObject('options', options)
     warnOfUnknownOptions(this, 'events()', options, { signal: true })
     noteStandby(true)
+    if (this.#node.wantsValuesUnasked) this.#node.openValues()
     return this.#events.openStream(checkSignal(options.signal), captureSite(this.events))
   }
 
@@ -788,7 +815,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const level = known ?? recordedLevelOf(this)
     if (known === undefined) {
       const advice = `log() got no known level, and logs the record as ${level}: pass error, warning, info or debug first`
-      this.#node.usageWarnings.warnOfCall('level-unknown', advice, this.log)
+      this.#node.usageWarnings.warnSoon('level-unknown', advice)
     }
     this.#driver.log.logText(level, text, fields)
     if (level === 'error' || level === 'warning') noteLogged(text, fields)

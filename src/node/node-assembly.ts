@@ -1,5 +1,5 @@
 // Wires up the parts of a node. Plain Zyre needs only the peer state machine (Harmony), its driver,
-// the commands and the dispatcher.
+// the sender and the dispatcher.
 
 import { v4 } from 'uuid'
 import { bytesToUuid, type Uuid } from '../../protocol/base/bytes.ts'
@@ -21,7 +21,7 @@ import { Channels } from './channels/channels.ts'
 import type { WithPeerGroups } from './channels/peer-channels.ts'
 import { createSendQueues } from './channels/send-queues.ts'
 import type { SendQueues } from './channels/slow-peers.ts'
-import { Commands } from './commands.ts'
+import { Congestion } from './congestion.ts'
 import type { Describer, WithDescriber } from './descriptions/describer.ts'
 import type { PeerDescriptions, WithDescriptions } from './descriptions/peer-descriptions.ts'
 import { type DeviceGate, membershipOf } from './devices/device-gate.ts'
@@ -32,18 +32,19 @@ import { Rights } from './devices/rights.ts'
 import { Dispatcher, type EventObserver } from './dispatcher.ts'
 import { Driver } from './driver.ts'
 import type { Shutdown } from './ending/shutdown.ts'
-import { UnconfirmedSends } from './ending/unconfirmed-sends.ts'
 import { ValueDelivery } from './ending/value-delivery.ts'
 import { repeat } from './lifecycle/periodic-loop.ts'
 import { SharedTick } from './lifecycle/shared-tick.ts'
+import { searchAtStart } from './lifecycle/start-search.ts'
 import type { WithShutdown } from './lifecycle/stop-participant.ts'
+import { WorkContext } from './lifecycle/work-context.ts'
 import type { WithLists } from './lists/list-queries.ts'
 import { ListQueries } from './lists/list-queries.ts'
 import { awaitStart, awaitSync } from './lists/sync-waits.ts'
 import type { WithLogExchange } from './log/log-channel.ts'
 import { LogChannel } from './log/log-channel.ts'
 import type { WithCredentials } from './log/stream.ts'
-import type { Settings } from './options/settings.ts'
+import { LIMITS, type Settings } from './options/settings.ts'
 import type { NodeContext } from './parts/context.ts'
 import { createSocketNode } from './parts/socket-node.ts'
 import type { PublicNode } from './public-node.ts'
@@ -62,12 +63,9 @@ import { StatusReporter } from './status/status-reporter.ts'
 import { StatusWatches } from './status/status-watches.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
-import { ChangedBuffers } from './usage-warnings/changed-buffers.ts'
-import { EarlyShouts } from './usage-warnings/early-shouts.ts'
 import { warnOfLongQueue } from './usage-warnings/long-queue.ts'
 import { UnreadValues } from './usage-warnings/unread-values.ts'
 import { UsageWarnings, type WithUsageWarnings } from './usage-warnings/usage-warnings.ts'
-import { VisitorShouts } from './usage-warnings/visitor-shouts.ts'
 import type { WithValues } from './values/hidden-subscriptions.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
 import { LIBRARY_PREFIX, Values } from './values/values.ts'
@@ -107,11 +105,12 @@ export class NodeAssembly
   readonly harmony: Harmony
   readonly driver: Driver
   readonly shutdown: Shutdown
-  readonly commands: Commands
+  readonly congestion: Congestion
   readonly sender: Sender
   readonly events: Dispatcher
   readonly listeners: LibraryListeners
   readonly waiters: Waiters
+  readonly work: WorkContext
 
   // Features beyond Zyre that each node has.
   readonly membership: Membership
@@ -122,9 +121,6 @@ export class NodeAssembly
   readonly heardEvents: HeardEvents
   readonly logExchange: LogChannel
   readonly usageWarnings: UsageWarnings
-  readonly changedBuffers: ChangedBuffers
-  readonly earlyShouts: EarlyShouts
-  readonly unconfirmedSends: UnconfirmedSends
   readonly valueDelivery: ValueDelivery
   /** Undefined for a node without a state folder. */
   deliverEarlierRun: ((signal: AbortSignal) => Promise<void>) | undefined
@@ -141,6 +137,8 @@ export class NodeAssembly
   readonly device: DeviceNode | undefined
   /** Undefined with the option `want`, and once the program has read a value. */
   #unreadValues: UnreadValues | undefined
+  /** The live values while only the start has opened them. */
+  #trialValues: Values | undefined
 
   // Features that are created at their first use.
   siblings: SiblingNodes | undefined
@@ -150,7 +148,6 @@ export class NodeAssembly
   watches: StatusWatches | undefined
   describer: Describer | undefined
   descriptions: PeerDescriptions | undefined
-  visitorShouts: VisitorShouts | undefined
   #lists: ListQueries | undefined
 
   readonly #lyre: PublicNode
@@ -178,21 +175,16 @@ export class NodeAssembly
     this.waiters = new Waiters(host.clock, this.#notify)
     this.credentials = new Credentials(settings.log.readable)
     this.problems = new Problems(() => host.clock.now(), this.credentials)
+    this.work = new WorkContext(host)
     this.events = new Dispatcher(lyre, this)
     this.listeners = new LibraryListeners({
       added: (type) => type === 'value' && this.openValues(),
       surface: (error) => host.surface(error),
     })
 
-    this.usageWarnings = new UsageWarnings(lyre, (error) => host.surface(error))
-    this.changedBuffers = new ChangedBuffers(this.usageWarnings)
-    this.earlyShouts = new EarlyShouts({
-      usageWarnings: this.usageWarnings,
-      now: () => host.clock.now(),
-      isSearching: () => lyre.isSearching(),
-      hasMember: (group) =>
-        this.harmony.peerCount(group) > 0 || this.harmony.peer(group) !== undefined,
-    })
+    this.usageWarnings = new UsageWarnings(lyre, !settings.isInternal, (error) =>
+      host.surface(error),
+    )
     if (settings.want === undefined) {
       this.#unreadValues = new UnreadValues(this.usageWarnings, captureSite(lyre.constructor))
     }
@@ -225,7 +217,7 @@ export class NodeAssembly
     this.volatile = identity && VolatileFolders.of(lyre, context)
     this.heardEvents = new HeardEvents(
       (uuid) => harmony.peer(uuid),
-      (event) => this.events.emitToHandlers(event),
+      (event) => this.events.emit(event),
     )
     this.logExchange = this.#createLogExchange()
     this.driver = this.#createDriver({
@@ -234,13 +226,11 @@ export class NodeAssembly
       volatile: this.volatile,
     })
     this.shutdown = this.driver.shutdown
-    this.shutdown.join(this.earlyShouts)
     this.valueDelivery = new ValueDelivery(lyre, this)
-    this.shutdown.join(this.valueDelivery)
-    this.unconfirmedSends = new UnconfirmedSends(this)
-    this.shutdown.join(this.unconfirmedSends)
-    this.commands = new Commands(this)
+    if (!settings.isInternal) this.shutdown.join(this.valueDelivery)
+    this.congestion = new Congestion(harmony, host.clock, this.waiters)
     this.sender = new Sender(lyre, this)
+    this.shutdown.join({ stop: () => this.sender.copies?.buffers.clear() })
     this.metricSources.add(this.driver.status.samples)
     this.statusReporter = this.#createStatusReporter()
   }
@@ -256,7 +246,6 @@ export class NodeAssembly
       this.statusReporter,
       this.describer,
       this.watches,
-      this.earlyShouts,
     ]
   }
 
@@ -275,18 +264,15 @@ export class NodeAssembly
     const limits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
     this.channels = new Channels({
       uuid: this.uuid,
-      handOver: (content, receiverCount) => this.events.handOver(content, receiverCount),
       frames: (content) => framesOf(content, limits),
-      whisper: (uuid, frames, signal, method, sender) =>
-        this.commands.whisper(uuid, frames, signal, method, sender),
-      shout: (group, frames, method, sender) => this.commands.shout(group, frames, method, sender),
+      send: (uuid, group, frames, how) => this.sender.send(uuid, group, frames, how),
+      releaseEvents: (uuid) => this.events.held.releasePeer(uuid),
       sendQueuesOf: (sender) => this.sendQueuesOf(sender),
-      earlyShouts: this.earlyShouts,
-      join: (group) => this.commands.join(group),
-      leave: (group) => this.commands.leave(group),
+      join: (group) => this.sender.joinAny(group),
+      leave: (group) => this.sender.leaveAny(group),
       peer: (uuid) => this.harmony.peer(uuid),
       members: (group) => this.harmony.peers(group),
-      surface: (error) => this.host.surface(error),
+      surface: (error) => this.events.surface(error),
     })
     return this.channels
   }
@@ -296,6 +282,7 @@ export class NodeAssembly
    * its peers.
    */
   openValues(): Values {
+    this.#trialValues = undefined
     this.values ??= new Values({
       clock: this.host.clock,
       messageBytesMax: this.settings.limits.messageBytesMax,
@@ -303,15 +290,18 @@ export class NodeAssembly
       rights: this.rights,
       self: this.#lyre,
       channel: (name) => this.#lyre.channel(name),
-      trackSend: (uuid, isKept) => this.valueDelivery.handleSent(uuid, isKept),
-      join: (group) => this.commands.join(group),
-      leave: (group) => this.commands.leave(group),
+      trackSend: (uuid) => {
+        if (!this.settings.isInternal) this.harmony.lastDeliveries.trackLastSend(uuid, 'value')
+      },
+      join: (group) => this.sender.joinAny(group),
+      leave: (group) => this.sender.leaveAny(group),
       peerGroups: () => this.harmony.peerGroups(),
       members: (group) => this.harmony.peers(group),
       peer: (uuid) => this.harmony.peer(uuid),
       emit: (event) => {
         this.hooks?.handleEvent(event)
-        if (this.#unreadValues !== undefined) this.#countUnread(event.key)
+        if (this.#unreadValues !== undefined && this.#trialValues === undefined)
+          this.#countUnread(event.key)
         this.events.emit(event)
       },
       emitOwn: (change) => this.listeners.emit(OWN_CHANGE, change),
@@ -321,6 +311,29 @@ export class NodeAssembly
       addMetrics: (source) => this.#lyre.addMetrics(source),
     })
     return this.values
+  }
+
+  /**
+   * Whether the node gets all values without being asked for any. A node with a lowered
+   * `messageBytesMax` does not, because it would drop each peer whose values are larger.
+   */
+  get wantsValuesUnasked(): boolean {
+    const { want, isInternal, limits } = this.settings
+    const hasRoom = limits.messageBytesMax >= LIMITS.messageBytesMax && this.sender.hasRoomForGroup
+    return want === undefined && !isInternal && hasRoom
+  }
+
+  openValuesOnTrial(): () => void {
+    if (this.values !== undefined || !this.wantsValuesUnasked) return () => {}
+    const values = this.openValues()
+    this.#trialValues = values
+    return () => {
+      if (this.#trialValues !== values) return
+      values.close()
+      this.values = undefined
+      this.#trialValues = undefined
+      this.events.held.dropValues()
+    }
   }
 
   /** Values with this key or pattern are read or asked for. Those of libraries do not count. */
@@ -357,18 +370,11 @@ export class NodeAssembly
       warnOfUnknownOptions: (call, options) =>
         warnOfUnknownOptions(this.#lyre, call, options, { signal: true, timeoutMs: true }),
       setMember: (group, isMember) =>
-        isMember ? this.commands.join(group) : this.commands.leave(group),
+        isMember ? this.sender.joinAny(group) : this.sender.leaveAny(group),
       beforeStop: (hook) => this.#lyre.beforeStop(hook),
       warn: (warning) => this.#lyre.emit('warning', warning),
     })
     return this.#lists
-  }
-
-  openVisitorShouts(): VisitorShouts {
-    if (this.visitorShouts !== undefined) return this.visitorShouts
-    this.visitorShouts = new VisitorShouts(this)
-    this.shutdown.join(this.visitorShouts)
-    return this.visitorShouts
   }
 
   openWatches(): StatusWatches {
@@ -401,19 +407,21 @@ export class NodeAssembly
       logExchange,
       clock: this.#lyre.clock,
       emit: (event) => events.dispatch(event),
-      started: () => events.emitToHandlers({ type: 'start' }),
+      search: (signal) => searchAtStart(this, signal),
+      announceStop: () => events.announceStop(),
+      hasKeptValue: () => this.valueDelivery.hasKeptValue(),
+      started: () => events.emit({ type: 'start' }),
       checked: () => {
         this.heardEvents.poll()
-        this.earlyShouts.poll()
-        this.visitorShouts?.poll()
+        events.backlogs.poll()
+        this.sender.copies?.buffers.poll()
         warnOfLongQueue(this)
       },
-      changedBuffers: this.changedBuffers,
       usageWarnings: this.usageWarnings,
       deliverEarlierRun: async (signal) => this.deliverEarlierRun?.(signal),
       problemsChanged: (changes) => {
         this.statusReporter.handleChange()
-        for (const change of changes) events.emitToHandlers(change)
+        for (const change of changes) events.emit(change)
       },
     })
   }

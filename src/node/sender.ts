@@ -1,51 +1,43 @@
-// The work of join(), whisper(), shout() and set(), for two kinds of callers. A program calls the
-// methods of `Lyre`. A stop then waits for its last messages, and its mistakes get warnings. Lyre's
-// own commands and libraries use ownSenderOf(), and get neither, because advice about code is of no
-// use to somebody who has not written that code.
+// The way from the methods of `Lyre` and of channels to the peer machine. It checks arguments and
+// rights, gives the command to Harmony, and has the driver carry out what follows.
 
-import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
+import { isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import type { Path } from '../../protocol/base/plain-data.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
+import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
-import { TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
+import type { MessageCounts } from '../../protocol/peers/peer/queued-message.ts'
+import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { checkObject } from '../base/argument-checks.ts'
-import type { CalledMethod } from '../base/call-site.ts'
 import { type Content, framesOf } from '../base/message-content.ts'
 import { peerNamed } from '../base/peer-names.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
-import type { Channels } from './channels/channels.ts'
-import { type Commands, checkGroup } from './commands.ts'
+import type { Channels, SendOptions } from './channels/channels.ts'
+import type { Congestion } from './congestion.ts'
+import { ContentCopies } from './content-copies.ts'
 import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
-import type { ValueDelivery } from './ending/value-delivery.ts'
 import type { Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
 import { LATE_WORK, type LibraryListeners } from './reporting/library-listeners.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
 import { warnOfDates } from './usage-warnings/dates.ts'
-import type { EarlyShouts } from './usage-warnings/early-shouts.ts'
 import { warnOfWildcard } from './usage-warnings/group-wildcards.ts'
 import type { UsageWarnings } from './usage-warnings/usage-warnings.ts'
-import type { VisitorShouts } from './usage-warnings/visitor-shouts.ts'
 import { isOfProgram, type ValueOptions, type Values } from './values/values.ts'
-
-/** The public method that the program has called, or undefined if Lyre itself sends. */
-export type ProgramMethod = CalledMethod | undefined
 
 /** What a sender needs of its node. */
 interface SendingNode {
+  readonly harmony: Harmony
   readonly settings: Settings
   readonly hooks: SimulationHooks | undefined
   readonly driver: Driver
-  readonly commands: Commands
+  readonly congestion: Congestion
   readonly channels: Channels | undefined
   readonly rights: Rights
   readonly listeners: LibraryListeners
   readonly usageWarnings: UsageWarnings
-  readonly earlyShouts: EarlyShouts
-  readonly visitorShouts: VisitorShouts | undefined
-  readonly valueDelivery: ValueDelivery
   openValues(): Values
 }
 
@@ -53,42 +45,81 @@ const UUID_DIGITS = 32
 const OBJECT_IN_WHISPER = ': to send an object, use JSON.stringify()'
 const OBJECT_IN_SHOUT = ': to send objects, use typedGroup() or JSON.stringify()'
 
-/**
- * Checks arguments and rights, and passes the rest to the commands. `Lyre` describes each method.
- */
+/** `Lyre` describes the methods that it shares with this class. */
 export class Sender {
+  /** Whether the program has sent a message, and not only its libraries. */
+  hasProgramSent = false
+  /** Undefined with the option `zeroCopy`. */
+  readonly copies: ContentCopies | undefined
   readonly #lyre: PublicNode
   readonly #node: SendingNode
+  readonly #harmony: Harmony
+  readonly #driver: Driver
+  readonly #messages: Readonly<MessageCounts>
+  /** False for Lyre's own nodes. */
+  readonly #hasProgram: boolean
+  /** How many bytes our group names take up in a HELLO. */
+  #groupBytes = 0
 
   constructor(lyre: PublicNode, node: SendingNode) {
     this.#lyre = lyre
     this.#node = node
+    this.#harmony = node.harmony
+    this.#driver = node.driver
+    this.#messages = node.harmony.liveMessages
+    const { isInternal, zeroCopy, wire } = node.settings
+    this.#hasProgram = !isInternal
+    this.copies = zeroCopy ? undefined : new ContentCopies((node.hooks ?? wire) !== undefined)
   }
 
-  join(group: string, method: ProgramMethod): boolean {
+  // Groups and peers.
+
+  join(group: string): boolean {
     checkGroup(group)
     const name = channelOfGroup(group)
     if (name !== undefined) throw new UsageError(`${group} is a channel: use channel('${name}')`)
-    if (method !== undefined) warnOfWildcard(this.#node.usageWarnings, group, method)
-    return this.#node.commands.join(group)
+    warnOfWildcard(this.#node.usageWarnings, group)
+    return this.joinAny(group)
   }
 
-  whisper(peer: Uuid | string | Peer, content: Content, method: ProgramMethod): number {
-    const node = this.#node
-    const target = typeof peer === 'string' ? peer : peer?.uuid
-    // uuidOf() is inlined here, to save a call for each message.
-    const uuid = target?.length === UUID_DIGITS ? target : this.uuidOf(peer)
-    const frames = framesOf(content, node.settings.limits, OBJECT_IN_WHISPER)
-    const wrapped = node.channels?.wrap(uuid, frames) ?? frames
-    const count = node.commands.whisper(uuid, wrapped, undefined, method)
-    if (count > 0) return count
+  /** Whether the node can join another group. */
+  get hasRoomForGroup(): boolean {
+    const { peerGroupsMax } = this.#node.settings.limits
+    return this.#harmony.ownGroupCount < peerGroupsMax && this.#groupBytes <= HELLO_BYTES_MAX / 2
+  }
 
-    this.#noteIfLate()
-    // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
-    if (!isUuid(uuid)) return this.whisper(peerNamed(this.#lyre.peers(), uuid), content, method)
-    if (method !== undefined && typeof peer === 'string')
-      node.earlyShouts.handleUnheard(uuid, method)
-    return 0
+  /** Like join(), but it also takes the group of a channel, and gives no advice. */
+  joinAny(group: string): boolean {
+    if (this.#harmony.isIn(group)) return false
+    if (!this.hasRoomForGroup) {
+      throw new UsageError(
+        `this node is in ${this.#harmony.ownGroupCount} groups and cannot join another: leave() one first`,
+      )
+    }
+
+    this.#harmony.join(group, this.#driver.now())
+    this.#groupBytes += bytesInHello(group)
+    this.#handleGroup('join', group)
+    return true
+  }
+
+  /** It also takes the group of a channel. */
+  leaveAny(group: string): boolean {
+    if (!this.#harmony.leave(group, this.#driver.now())) return false
+    this.#groupBytes -= bytesInHello(group)
+    this.#handleGroup('leave', group)
+    return true
+  }
+
+  #handleGroup(type: 'join' | 'leave', group: string): void {
+    this.#node.hooks?.handleAction({ type, group })
+    this.#driver.handleGroup(type, group)
+    this.#driver.run()
+  }
+
+  dial(uuid: Uuid, endpoint: string): void {
+    this.#harmony.handleDiscovered({ uuid, endpoint, source: 'manual' }, this.#driver.now())
+    this.#driver.run()
   }
 
   /**
@@ -100,10 +131,30 @@ export class Sender {
     return target?.length === UUID_DIGITS ? target : peerNamed(this.#lyre.peers(), peer).uuid
   }
 
-  shout(group: string, content: Content, method: ProgramMethod): number {
+  // Messages.
+
+  whisper(peer: Uuid | string | Peer, content: Content): number {
     const node = this.#node
-    const { rights, earlyShouts } = node
-    const frames = framesOf(content, node.settings.limits, OBJECT_IN_SHOUT)
+    const target = typeof peer === 'string' ? peer : peer?.uuid
+    // uuidOf() is inlined here, to save a call for each message.
+    const uuid = target?.length === UUID_DIGITS ? target : this.uuidOf(peer)
+    const frames = framesOf(content, node.settings.limits, OBJECT_IN_WHISPER)
+    const wrapped = node.channels?.wrap(uuid, frames) ?? frames
+    const count = this.send(uuid, undefined, wrapped, {
+      content,
+      library: undefined,
+      signal: undefined,
+    })
+    if (count > 0) return count
+
+    this.#noteIfLate()
+    // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
+    return isUuid(uuid) ? 0 : this.whisper(peerNamed(this.#lyre.peers(), uuid), content)
+  }
+
+  shout(group: string, content: Content): number {
+    const { rights, settings, usageWarnings } = this.#node
+    const frames = framesOf(content, settings.limits, OBJECT_IN_SHOUT)
     // Check suspicious names even if the group has members: a peer's invalid UTF-8 can decode to a
     // name that is too long or empty.
     if (group === '' || group?.length > TEXT_BYTES_MAX / 3) checkGroup(group)
@@ -113,29 +164,72 @@ export class Sender {
       return 0
     }
 
-    const count = node.commands.shout(group, frames, method)
-    if (count > 0) {
-      earlyShouts.handleHeard(group)
-      if (method !== undefined) node.visitorShouts?.handleShout(group, method)
-      return count
-    }
+    const count = this.send(undefined, group, frames, {
+      content,
+      library: undefined,
+      signal: undefined,
+    })
+    if (count > 0) return count
 
     checkGroup(group)
     this.#noteIfLate()
-    if (method === undefined) return 0
-    warnOfWildcard(node.usageWarnings, group, method)
-    earlyShouts.handleUnheard(group, method)
+    warnOfWildcard(usageWarnings, group)
     return 0
   }
 
-  set(key: string, value: unknown, options: ValueOptions, method: ProgramMethod): void {
+  /**
+   * Sends checked frames to the peer `uuid`, or else to `group`. Each message passes here.
+   * @throws BurstError if the program sends more at once than a queue can hold.
+   */
+  send(
+    uuid: Uuid | undefined,
+    group: string | undefined,
+    frames: Frames,
+    how: SendOptions,
+  ): number {
+    const { congestion, hooks } = this.#node
+    const harmony = this.#harmony
+    const messages = this.#messages
+    const { content, library } = how
+    const isTracked = content !== undefined && this.#hasProgram
+    const copies = isTracked ? this.copies : undefined
+    const wasIdle = messages.waiting === 0
+    if (isTracked) {
+      this.hasProgramSent = true
+      if (!wasIdle) congestion.checkBurst(frames, uuid, group)
+    }
+    if (copies?.isNeededBefore(frames)) {
+      const recipientCount = group === undefined ? 1 : harmony.peerCount(group)
+      copies.beforeSending(frames as Uint8Array[], content as Content, recipientCount)
+    }
+
+    // A message that waits raises this sum, also if it replaces another one.
+    const unsentCount = messages.waiting + messages.dropped + messages.lost
+    const now = this.#driver.commandTime()
+    let count: number
+    if (uuid === undefined) {
+      count = harmony.shout(group as string, frames, now, isTracked, library)
+      hooks?.handleAction({ type: 'shout', group: group as string, content: frames, count })
+    } else {
+      count = harmony.whisper(uuid, frames, now, how.signal, isTracked, library)
+      hooks?.handleAction({ type: 'whisper', uuid, content: frames, count })
+    }
+
+    if (isTracked && messages.waiting + messages.dropped + messages.lost > unsentCount) {
+      copies?.afterQueueing(frames as Uint8Array[], content)
+      if (wasIdle) congestion.handleFirstWaiting()
+    }
+    if (!harmony.idle) this.#driver.run()
+    return count
+  }
+
+  // Live values.
+
+  set(key: string, value: unknown, options: ValueOptions): void {
     const node = this.#node
     if (options === null) checkObject('options', options)
     warnOfUnknownOptions(this.#lyre, 'set()', options, { group: true, keepMs: true, ageMs: true })
-    if (typeof key === 'string' && isOfProgram(key)) {
-      if (method !== undefined) node.valueDelivery.handleSet(method)
-      this.#noteIfLate()
-    }
+    if (typeof key === 'string' && isOfProgram(key)) this.#noteIfLate()
 
     const dates: Path[] | undefined = typeof value === 'object' ? [] : undefined
     node.openValues().set(key, value, options, dates)
@@ -144,6 +238,15 @@ export class Sender {
   }
 
   #noteIfLate(): void {
-    if (this.#node.driver.phase !== 'started') this.#node.listeners.emit(LATE_WORK, undefined)
+    if (this.#driver.phase !== 'started') this.#node.listeners.emit(LATE_WORK, undefined)
   }
+}
+
+function bytesInHello(group: string): number {
+  return 4 + utf8(group).length
+}
+
+export function checkGroup(group: string): void {
+  if (typeof group === 'string' && group !== '' && fits(group, TEXT_BYTES_MAX)) return
+  throw new UsageError(`a group is a string of 1 to ${TEXT_BYTES_MAX} bytes of UTF-8`)
 }

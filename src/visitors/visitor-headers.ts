@@ -1,23 +1,22 @@
 // Some subcommands, such as `lyre peers`, join the network only to look around or to do one thing.
 // Their nodes are visitors, and a header says so, so that chats do not announce or count them.
 
-import { isVisitor, VISITOR_HEADER } from '../../protocol/zre/zre.ts'
+import { isObserver, isVisitor, OBSERVER_HEADER, VISITOR_HEADER } from '../../protocol/zre/zre.ts'
 import type { LyreOptions, Peer } from '../index.ts'
 
-export { isVisitor }
+export { isObserver, isVisitor }
 
-const OBSERVER_HEADER = 'lyre-observer'
 const TAB_HEADER = 'lyre-browser'
 const PUBLISHER_HEADER = 'lyre-publisher'
 
 /**
- * Marks a node as a visitor.
- * @param isObserver whether it joins groups only to display them, so that others need not wait for
+ * Marks a node as a visitor, which is one of Lyre's own nodes.
+ * @param observes whether it joins groups only to display them, so that others need not wait for
  *   it.
  */
-export function asVisitor(options: LyreOptions, isObserver = false): LyreOptions {
-  const added = { [VISITOR_HEADER]: 'yes', ...(isObserver && { [OBSERVER_HEADER]: 'yes' }) }
-  return { ...options, headers: { ...options.headers, ...added } }
+export function asVisitor(options: LyreOptions, observes = false): LyreOptions {
+  const added = { [VISITOR_HEADER]: 'yes', ...(observes && { [OBSERVER_HEADER]: 'yes' }) }
+  return { ...options, isInternal: true, headers: { ...options.headers, ...added } }
 }
 
 /** The headers of a visitor that offers files. Only the members of its group see the offer. */

@@ -17,7 +17,7 @@ const WITHOUT_BROADCAST: Host = {
 }
 
 async function createNode(t: Test, options: LyreOptions, host = WITHOUT_BROADCAST): Promise<Node> {
-  const lyre = new Lyre({ interface: '127.0.0.1', mdns: true, ...options }, host)
+  const lyre = new Lyre({ interface: '127.0.0.1', mdns: true, searchMs: 0, ...options }, host)
   t.teardown(() => lyre.stop({ lingerMs: 0 }))
   return new Node(lyre)
 }

@@ -32,7 +32,10 @@ const HOST: Host = {
 }
 
 function createMulticastNode(t: Test, options: LyreOptions): Node {
-  const lyre = new Lyre({ interface: '127.0.0.1', beaconIntervalMs: 100, ...options }, HOST)
+  const lyre = new Lyre(
+    { interface: '127.0.0.1', beaconIntervalMs: 100, searchMs: 0, ...options },
+    HOST,
+  )
   t.teardown(() => lyre.stop({ lingerMs: 0 }))
   return new Node(lyre)
 }

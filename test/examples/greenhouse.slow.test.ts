@@ -13,8 +13,8 @@ const file = compileExample('greenhouse')
 
 /** The options of project() for soil that never changes. */
 function withSoil(percent: number, switchPump: (isOn: boolean) => void) {
-  const hardware = { readMoisture: async () => percent, switchPump }
-  const modules = { './hardware.js': { connectHardware: () => hardware } }
+  const hardware = { readMoisture: async () => percent }
+  const modules = { './hardware.js': { connectHardware: () => hardware, switchPump } }
   return { file, programs: { sensor: { modules }, pump: { modules } } }
 }
 

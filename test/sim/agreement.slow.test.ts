@@ -39,7 +39,7 @@ class Network {
   async add(machine: number, { isForeign = false, subnet = ['lan'], ...options } = {}) {
     const host = this.simulation.createHost({ machine: String(machine), subnet })
     const faulty = new FaultyHost(host, this.walled, this.#silentCuts)
-    const lyre: Lyre = new Lyre({ mailboxPort: PORT, ...options }, faulty.host, {
+    const lyre: Lyre = new Lyre({ mailboxPort: PORT, searchMs: 0, ...options }, faulty.host, {
       ...HOOKS,
       createMesh: (meshOptions, handlers) => {
         const create = zmtpConnections(faulty.host, meshOptions, handlers.sessionWith)

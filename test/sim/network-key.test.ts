@@ -121,7 +121,10 @@ async function whisperInBoxes(options: { place?: number; messageBytesMax?: numbe
   const host = simulation.createHost()
   const { record: _, ...ciphers } = await host.ciphers()
   const seeds = [bob.endpoint as string]
-  const ada = new Lyre({ networkKey, seeds }, { ...host, ciphers: async () => ciphers })
+  const ada = new Lyre(
+    { networkKey, seeds, searchMs: 0 },
+    { ...host, ciphers: async () => ciphers },
+  )
   await ada.start()
   await simulation.runUntil(ada.waitForPeers(1))
   await simulation.run(1_000)

@@ -252,7 +252,7 @@ export class Machine {
   }
 
   lost(connection: ConnectionId): string[] {
-    return this.link(connection, { type: 'lost', reason: 'closed' })
+    return this.link(connection, { type: 'lost', reason: 'closed', isClosed: true })
   }
 
   /** A message of a peer, with the next sequence by default. */

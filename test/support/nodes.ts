@@ -55,7 +55,12 @@ export class Node {
 
 /** A node that is not started. It sends ten beacons a second, so that a lost one delays no test. */
 export function createNode(t: Pick<Test, 'teardown'>, options: LyreOptions): Node {
-  const lyre = createLyre({ interface: '127.0.0.1', beaconIntervalMs: 100, ...options })
+  const lyre = createLyre({
+    interface: '127.0.0.1',
+    beaconIntervalMs: 100,
+    searchMs: 0,
+    ...options,
+  })
   t.teardown(() => lyre.stop({ lingerMs: 0 }))
   return new Node(lyre)
 }

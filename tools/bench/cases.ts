@@ -7,6 +7,7 @@
 import { COLLECTED_TRIPS, LOAD } from './contender.ts'
 import {
   agedTrial,
+  allocatingTrial,
   type Contestant,
   collectionsTrial,
   idleTrial,
@@ -87,11 +88,17 @@ const WHISPER: Readonly<Record<number, Readonly<Record<string, number>>>> = {
   1024: { zeromq: 8, libzmq: 2.2 },
   10240: { zeromq: 2.5, libzmq: 2 },
   102400: { zeromq: 1.3, libzmq: 1 },
-  1048576: { zeromq: 1.1 },
+  1048576: { zeromq: 1.1, zenoh: 1.3 },
+}
+const ZERO_COPY: typeof WHISPER = {
+  102400: { libzmq: 1.3 },
+  1048576: { zenoh: 2 },
 }
 const SEALED: typeof WHISPER = {
   100: { libzmq: 2, [ONE_WAY]: 0.6 },
   1024: { libzmq: 2, [ONE_WAY]: 0.5 },
+  102400: { libzmq: 1.5 },
+  1048576: { libzmq: 1 },
 }
 /** The size of a picture. */
 const LARGE_BYTES = 102_400
@@ -173,14 +180,22 @@ export const CASES: Readonly<Record<string, Case>> = {
     goals: (bytes) => times(RATE, WHISPER[bytes]),
     trial: whisper,
   },
-  'whisper-freed': {
-    about: 'whisper, and the receiver gives the memory of each message back',
-    sizes: [LARGE_BYTES],
-    rivals: ['net', 'zeromq', 'libzmq'],
+  'whisper-zero-copy': {
+    about: 'whisper, and the sender has the option zeroCopy',
+    sizes: Object.keys(ZERO_COPY).map(Number),
+    rivals: ALL,
     metrics: [RATE],
-    goals: (bytes) => (bytes === LARGE_BYTES ? times(RATE, { libzmq: 1 }) : []),
-    trial: (contestant, bytes) => streamTrial(contestant, { bytes, role: 'send', freed: true }),
+    goals: (bytes) => times(RATE, ZERO_COPY[bytes]),
+    trial: (contestant, bytes) => streamTrial(contestant, { bytes, role: 'send', zeroCopy: true }),
     beside: { name: ONE_WAY, trial: whisper },
+  },
+  allocating: {
+    about: 'the own work of a program that allocates heavily, while it receives 10 MB a second',
+    sizes: [LARGE_BYTES],
+    rivals: [],
+    metrics: [{ unit: 'rounds/s', better: 'more' }],
+    goals: () => [],
+    trial: allocatingTrial,
   },
   aged: {
     about:
@@ -202,7 +217,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   roundtrip: {
     about: 'there and back, one message on its way at a time, nothing else going on',
-    sizes: [20, 100, 1_024],
+    sizes: [20, 100, 1_024, LARGE_BYTES],
     rivals: ALL,
     metrics: [P50, P99],
     goals: (bytes) => (bytes === 100 ? times(P50, { net: 0.8, zeromq: 1.7, libzmq: 1 }) : []),
@@ -215,15 +230,6 @@ export const CASES: Readonly<Record<string, Case>> = {
     metrics: [P50, P99],
     goals: () => [],
     trial: (contestant, bytes) => roundTripTrial(contestant, { bytes, role: 'ping', loaded: true }),
-  },
-  'roundtrip-freed': {
-    about: 'roundtrip, and both sides give the memory of each message back',
-    sizes: [LARGE_BYTES],
-    rivals: ['net', 'zeromq', 'libzmq'],
-    metrics: [P50, P99],
-    goals: (bytes) => (bytes === LARGE_BYTES ? times(P99, { zeromq: 2 }) : []),
-    trial: (contestant, bytes) => roundTripTrial(contestant, { bytes, role: 'ping', freed: true }),
-    beside: { name: 'lyre roundtrip', trial: roundTrip },
   },
   'roundtrip-sealed': {
     about: 'roundtrip in a sealed network, and libzmq with CURVE',

@@ -39,8 +39,8 @@ export interface Task {
   readonly logged: boolean
   /** Whether the connections are encrypted. Only for Lyre and libzmq. */
   readonly sealed: boolean
-  /** Whether receivers give the memory of each message back. Only for Lyre; C always does. */
-  readonly freed: boolean
+  /** Whether senders do without a copy of their messages. Only for Lyre; libzmq always does. */
+  readonly zeroCopy: boolean
   /** Whether peers come and go before the measurement. Only for JavaScript. */
   readonly aged: boolean
   /** The build of Lyre. Only for Lyre. */

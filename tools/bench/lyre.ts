@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { pathToFileURL } from 'node:url'
 import type { Lyre, Peer } from 'lyre'
+import { acceptedBy } from './accepted-options.ts'
 import { ageNode } from './aging.ts'
 import {
   type Contender,
@@ -26,34 +27,18 @@ function load({ lyre }: Task): Promise<typeof import('lyre')> {
   return import(pathToFileURL(lyre).href)
 }
 
-/** Makes a function give the memory of its content back afterwards, if the task asks for that. */
-async function freeing<Rest extends unknown[], Result>(
-  task: Task,
-  use: (content: Uint8Array, ...rest: Rest) => Result,
-): Promise<typeof use> {
-  const { freeContent } = await load(task)
-  // Older builds lack the function, and leave the memory to the collector.
-  if (!task.freed || freeContent === undefined) return use
-  return (content, ...rest) => {
-    const result = use(content, ...rest)
-    freeContent(content)
-    return result
-  }
-}
-
 async function open(task: Task, index: number, hear: Hear): Promise<Lyre> {
-  const { port, role, logged, sealed } = task
-  const { createLyre } = await load(task)
-  const lyre = createLyre({
+  const { port, role, logged, sealed, zeroCopy } = task
+  const build = await load(task)
+  const lyre = build.createLyre({
+    ...acceptedBy(build, { searchMs: 0, zeroCopy }),
     interface: '127.0.0.1',
     beaconPort: port + index,
     ...(sealed && { networkKey: NETWORK_KEY }),
     ...(logged && role === 'hear' && { headers: { 'X-ZRELOG': await collect() } }),
   })
-  // An echo needs the content until it has sent it.
-  const consume = role === 'echo' ? hear : await freeing(task, hear)
-  lyre.on('whisper', ({ content }) => consume(content[0] as Uint8Array, index))
-  lyre.on('shout', ({ content }) => consume(content[0] as Uint8Array, index))
+  lyre.on('whisper', ({ content }) => hear(content[0] as Uint8Array, index))
+  lyre.on('shout', ({ content }) => hear(content[0] as Uint8Array, index))
   await lyre.start()
   return lyre
 }
@@ -132,7 +117,7 @@ function shouter(lyre: Lyre, count: number): End['send'] {
 const contender: Contender = {
   listen: async (task, hear) =>
     Promise.all(
-      (await openAll(task, hear)).map(async (lyre) => {
+      (await openAll(task, hear)).map(async (lyre): Promise<End> => {
         lyre.join(GROUP)
         let send: End['send'] | undefined
         lyre.on('enter', ({ peer }) => {
@@ -140,7 +125,7 @@ const contender: Contender = {
         })
         return {
           address: `${lyre.uuid} ${lyre.endpoint}`,
-          send: await freeing(task, (content) => send?.(content)),
+          send: (content) => send?.(content),
         }
       }),
     ),

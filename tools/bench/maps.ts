@@ -16,7 +16,7 @@ import { ageProcess, collect } from './aging.ts'
 const KEYS = 50_000
 /** Together they have almost 8 MiB. */
 const VALUE_LENGTH = 165
-const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0 }
+const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0, searchMs: 0 }
 
 await ageProcess(createLyre)
 for (const isSigned of [false, true]) {

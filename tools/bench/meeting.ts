@@ -2,6 +2,7 @@
 
 import { pathToFileURL } from 'node:url'
 import type { LyreOptions } from 'lyre'
+import { acceptedBy } from './accepted-options.ts'
 import { addBallast, ageProcess } from './aging.ts'
 import { COMPILED_MS, fail, NETWORK_KEY, tell } from './contender.ts'
 
@@ -18,6 +19,7 @@ const build: typeof import('lyre') = await import(pathToFileURL(lyre).href)
 const options: LyreOptions = {
   interface: '127.0.0.1',
   beacon: false,
+  ...acceptedBy(build, { searchMs: 0 }),
   ...(sealed && { networkKey: NETWORK_KEY }),
 }
 

@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { pathToFileURL } from 'node:url'
 import type { Lyre } from 'lyre'
+import { acceptedBy } from './accepted-options.ts'
 import { addBallast, age, ageNode, ageProcess, visitSockets } from './aging.ts'
 import { fail, obey, sleep, tell } from './contender.ts'
 
@@ -40,7 +41,9 @@ async function load(): Promise<typeof import('lyre')> {
 }
 
 async function create(): Promise<Lyre> {
-  return (await load()).createLyre({ interface: '127.0.0.1', beaconPort: task.port })
+  const build = await load()
+  const atOnce = acceptedBy(build, { searchMs: 0 })
+  return build.createLyre({ interface: '127.0.0.1', beaconPort: task.port, ...atOnce })
 }
 
 async function start(): Promise<void> {

@@ -183,7 +183,7 @@ export interface Scene {
   readonly callers?: number
   readonly loaded?: boolean
   readonly sealed?: boolean
-  readonly freed?: boolean
+  readonly zeroCopy?: boolean
   /** Default: true. */
   readonly aged?: boolean
 }
@@ -244,6 +244,17 @@ export async function launchTrial({ lyre = '' }: Contestant): Promise<Values> {
     extras.push({ ms: sensor.ms - bare.ms, 'rss MiB': (sensor.bytes - bare.bytes) / 2 ** 20 })
   }
   return mediansOf(extras)
+}
+
+/** The rounds of its own work that a program does in a second, while it receives messages. */
+export function allocatingTrial({ lyre = '' }: Contestant, bytes: number): Promise<Values> {
+  return withPrograms(async (start) => {
+    const task = { lyre, bytes, port: freePorts() }
+    start('the sender', node('allocating', { ...task, role: 'send' }))
+    const worker = start('the worker', node('allocating', { ...task, role: 'work' }))
+    const { values: [rate = 0] = [] } = await worker.told('worked')
+    return { 'rounds/s': rate }
+  })
 }
 
 /** How much longer a message takes while its sender logs. */
@@ -398,7 +409,7 @@ async function open(
     callers = 1,
     loaded = false,
     sealed = false,
-    freed = false,
+    zeroCopy = false,
     aged = true,
   }: Scene,
   start: Start,
@@ -406,7 +417,7 @@ async function open(
   const { name } = contestant
   const broker = await openBroker(contestant, start)
   const logged = role === 'log'
-  const common = { bytes, loaded, sealed, freed, aged, logged, broker, lyre: '', addresses: [] }
+  const common = { bytes, loaded, sealed, zeroCopy, aged, logged, broker, lyre: '', addresses: [] }
   const port = freePorts()
 
   const listener = start(

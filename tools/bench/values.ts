@@ -15,7 +15,7 @@ const OWNERS = 100
 const CHANGING = 50
 const CHANGES_PER_S = 10
 const MEASURED_S = 10
-const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0 }
+const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0, searchMs: 0 }
 
 type Owner = { readonly uuid: string; readonly endpoint: string }
 

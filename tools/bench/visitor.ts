@@ -2,6 +2,7 @@
 
 import { pathToFileURL } from 'node:url'
 import type { Lyre } from 'lyre'
+import { acceptedBy } from './accepted-options.ts'
 import type { VisitorTask } from './aging.ts'
 import { fail, obey, tell } from './contender.ts'
 
@@ -12,13 +13,14 @@ export interface Visit {
 
 const task: VisitorTask = JSON.parse(process.argv[2] ?? '{}')
 process.on('uncaughtException', fail)
-const { createLyre }: typeof import('lyre') = await import(
+const build: typeof import('lyre') = await import(
   task.lyre === undefined ? 'lyre' : pathToFileURL(task.lyre).href
 )
+const atOnce = acceptedBy(build, { searchMs: 0 })
 let lyre: Lyre
 
 async function come(): Promise<void> {
-  lyre = createLyre({ interface: '127.0.0.1', beacon: false, ...task.options })
+  lyre = build.createLyre({ interface: '127.0.0.1', beacon: false, ...atOnce, ...task.options })
   await lyre.start()
   lyre.requirePeer(task.host)
   await lyre.waitForPeers(1)

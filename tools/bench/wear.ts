@@ -18,7 +18,7 @@ const DAY_MS = 86_400_000
 const SECTOR_BYTES = 512
 /** The column of /sys/block/DEVICE/stat. */
 const WRITTEN_SECTORS = 6
-const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0 }
+const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0, searchMs: 0 }
 const CASES = [
   { syncMs: 0, isReading: false },
   { syncMs: 30_000, isReading: false },

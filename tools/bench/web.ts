@@ -24,7 +24,7 @@ const countFrames = (meanwhile: string): string => `new Promise((resolve) => {
 
 // The page cannot tell whether its peers know each other, and a full mesh would take the processor
 // from the browser.
-const network = { interface: '127.0.0.1', beacon: false }
+const network = { interface: '127.0.0.1', beacon: false, searchMs: 0 }
 const host = createLyre(network)
 for (const group of GROUPS) host.join(group)
 await host.start()

@@ -166,7 +166,7 @@ class NodeTrial implements Trial {
       this.#world.pieceBytes = (max) =>
         Math.min(max, 1 + (this.#random?.below(99 + (max >>> 2)) ?? 0))
     }
-    const base = { interface: '127.0.0.1', limits: LIMITS, copy, trace: () => {} }
+    const base = { interface: '127.0.0.1', searchMs: 0, limits: LIMITS, copy, trace: () => {} }
     // Only the victim receives the beacons of attackers.
     const host = () => this.#world.host()
     this.#victim = new Lyre({ ...base, name: 'victim', beaconPort: BEACON_PORT }, host())

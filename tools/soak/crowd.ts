@@ -98,7 +98,7 @@ function nodeOf(index: number, generation: number): Pick<Seat, 'lyre' | 'observe
     // A kept message could not be sent after an exit, which no event reports.
     if (type === 'lost' && uuid !== undefined) observer.lose(uuid, Number.parseInt(reason, 10))
   }
-  const lyre = createLyre({ ...told.options, interface: '127.0.0.1', name, trace })
+  const lyre = createLyre({ ...told.options, searchMs: 0, interface: '127.0.0.1', name, trace })
   const observer = new Observer(lyre, (text) => tell('fault', { text: `${name}: ${text}` }))
   const tells = told.tells && index === 0
   for (const type of EVENTS) {

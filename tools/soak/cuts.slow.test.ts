@@ -22,7 +22,7 @@ for (const isOneWay of [false, true]) {
       isOneWay,
       beaconPort: await freePort(),
       host: systemHost,
-      createNode: (options, host) => new Lyre(options, host),
+      createNode: (options, host) => new Lyre({ searchMs: 0, ...options }, host),
     })
     t.comment(numbers)
     t.same(faults, [])

@@ -37,7 +37,7 @@ const PATIENCE = { timeoutMs: 60_000 }
 
 /** Enters and exits of real nodes on loopback. */
 export async function cycles({ count, beaconPort }: CyclesOptions): Promise<CyclesOutcome> {
-  const options = { interface: '127.0.0.1', beaconPort }
+  const options = { interface: '127.0.0.1', beaconPort, searchMs: 0 }
   const host = createLyre({ ...options, name: 'host' })
   const counts: Record<Heard, number> = { enter: 0, join: 0, whisper: 0, shout: 0, exit: 0 }
   for (const type of HEARD) host.on(type, () => counts[type]++)

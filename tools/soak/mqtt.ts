@@ -104,7 +104,13 @@ class Site {
   }
 
   #create(name: string, want: string[]): Lyre {
-    return createLyre({ name, want, interface: '127.0.0.1', beaconPort: this.#beaconPort })
+    return createLyre({
+      name,
+      want,
+      interface: '127.0.0.1',
+      beaconPort: this.#beaconPort,
+      searchMs: 0,
+    })
   }
 }
 

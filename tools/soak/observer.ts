@@ -105,8 +105,6 @@ export class Observer {
   }
 
   #warn({ code, text }: Extract<LyreEvent, { type: 'warning' }>): void {
-    // The nodes shout at random moments on purpose, also while they still search for peers.
-    if (code === 'shout-early') return
     if (code !== 'work-unsent') {
       if (this.contacts.size > 0) this.#fault(`${code}, and ${this.contacts.size} are here`)
       return

@@ -118,7 +118,7 @@ async function cutsOnly(): Promise<string[]> {
       isOneWay: round % 2 === 1,
       beaconPort,
       host: systemHost,
-      createNode: (options, host) => new Lyre(options, host),
+      createNode: (options, host) => new Lyre({ searchMs: 0, ...options }, host),
     })
     cutCount += outcome.cutCount
     faults.push(...outcome.faults)

@@ -25,7 +25,7 @@ for (const { seconds, end } of [
         seed: seconds,
         beaconPort: await freePort(),
         host: systemHost,
-        createNode: (options, host) => new Lyre(options, host),
+        createNode: (options, host) => new Lyre({ searchMs: 0, ...options }, host),
       })
       t.teardown(() => speakers.stop())
       await speakers.start()

@@ -269,6 +269,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     const { signal } = options
     const stream = new EventStream(
       STREAM_LIMITS,
+      undefined,
       (ended) => this.#streams.delete(ended),
       () => this.#warnOfSlowLoop(),
     )

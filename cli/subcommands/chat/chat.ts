@@ -2,7 +2,6 @@
 // and typed lines to command-runner.ts.
 
 import { createLyre, type Lyre } from '../../../src/index.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
 import { type NodeSettings, nodeOptions } from '../../shared/flags.ts'
 import { serveMetrics } from '../../shared/metrics-server.ts'
@@ -46,7 +45,7 @@ export async function chat(settings: ChatSettings, signal: AbortSignal): Promise
   let lyre: Lyre
   const person = withIdentity(settings)
   const create = (name = settings.name ?? defaultName()) => {
-    lyre = createLyre({ ...nodeOptions({ ...person, name }), want: [] })
+    lyre = createLyre({ ...nodeOptions({ ...person, name }), want: [], isInternal: true })
     return lyre
   }
   await serveMetrics(settings, () => lyre)
@@ -254,8 +253,8 @@ class Chat {
   // Starting and replacing the node.
 
   async #start(lyre: Lyre, groups: readonly string[]): Promise<AsyncIterableIterator<ChatEvent>> {
-    for (const group of groups) ownSenderOf(lyre).join(group)
-    const events = ownSenderOf(lyre).events()
+    for (const group of groups) lyre.join(group)
+    const events = lyre.events()
     await lyre.start()
     this.#lyre = lyre
     return events

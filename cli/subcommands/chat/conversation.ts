@@ -4,7 +4,6 @@
 import type { AgedLine } from '../../../protocol/chat/earlier.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { isVisitor } from '../../../src/visitors/visitor-headers.ts'
 import { AbsentPeers } from '../../shared/absent-peers.ts'
 import { Rooms } from '../../shared/chat-rooms.ts'
@@ -153,7 +152,7 @@ export class Conversation implements ChatContext {
 
     // Visitors are not announced, but they read messages as all members do.
     const members = this.lyre.peersInGroup(group)
-    ownSenderOf(this.lyre).shout(group, body)
+    this.lyre.shout(group, body)
     this.earlier?.recordOwn(group, body)
     this.deliveries.add(members)
     void this.unreached.handleLine(this.lyre, group)

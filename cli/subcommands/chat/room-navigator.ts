@@ -1,7 +1,6 @@
 // Joins and leaves rooms, and changes the current one.
 
 import { sanitize } from '../../../src/base/wording.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import type { RoomSummary } from '../../shared/chat-rooms.ts'
 import type { ChatOutput } from './chat-output.ts'
 import { describeLookalikes, NO_GROUP, peopleIn } from './command-output.ts'
@@ -25,7 +24,7 @@ export class RoomNavigator {
       this.#output.refuse('type a group, too: /join GROUP')
       return
     }
-    if (this.#chat.rooms.has(group) || !ownSenderOf(this.#chat.lyre).join(group)) {
+    if (this.#chat.rooms.has(group) || !this.#chat.lyre.join(group)) {
       this.go(group)
       return
     }

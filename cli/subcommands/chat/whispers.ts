@@ -3,7 +3,6 @@
 
 import { sanitize } from '../../../src/base/wording.ts'
 import type { Peer } from '../../../src/index.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { type ChatContext, describeAway } from './command-output.ts'
 import type { ChatDeliveryTracker } from './delivery-tracker.ts'
 import { findPerson } from './name-lookup.ts'
@@ -167,7 +166,7 @@ export class Whispers {
     const { deliveries, echo, context } = this.#options
     const { lyre, formatter, status, notice } = context()
     const name = formatter.nameOf(peer)
-    if (ownSenderOf(lyre).whisper(peer, text) === 0) {
+    if (lyre.whisper(peer, text) === 0) {
       deliveries.add([])
       notice(`${name} has just left and did not get this`)
       return

@@ -2,7 +2,6 @@
 // everybody who joins, answers messages, and leaves when somebody says goodbye.
 
 import { createLyre, type Lyre, type Peer, text } from '../../../src/index.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { type NodeSettings, nodeOptions, withName, withNetwork } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
@@ -33,10 +32,11 @@ export function declare(subcommand: Subcommand): void {
  */
 async function runCompanion(settings: NodeSettings, { input, signal }: ProcessIo): Promise<number> {
   const lyre = createLyre({
+    isInternal: true,
     ...nodeOptions(settings),
     headers: { [COMPANION_HEADER]: 'companion' },
   })
-  ownSenderOf(lyre).join(DEMO_GROUP)
+  lyre.join(DEMO_GROUP)
   const left = new Promise<void>((resolve) => {
     const leave = () => resolve()
     signal.addEventListener('abort', leave)
@@ -59,18 +59,18 @@ function play(lyre: Lyre, leave: () => void): void {
   const ask = () => {
     if (lyre.name !== LEADER || asked || !together()) return
     asked = true
-    ownSenderOf(lyre).shout(DEMO_GROUP, `${SINGER}, we have a guest: will you sing?`)
+    lyre.shout(DEMO_GROUP, `${SINGER}, we have a guest: will you sing?`)
   }
 
   const sing = () => {
     if (!asked || people().length === 0) return
     asked = false
-    ownSenderOf(lyre).shout(DEMO_GROUP, `gladly, ${LEADER}, if you play`)
+    lyre.shout(DEMO_GROUP, `gladly, ${LEADER}, if you play`)
   }
 
   lyre.on('join', ({ peer, group }) => {
     if (group !== DEMO_GROUP) return
-    if (!isCompanion(peer)) ownSenderOf(lyre).shout(DEMO_GROUP, `welcome, ${peer.name}!`)
+    if (!isCompanion(peer)) lyre.shout(DEMO_GROUP, `welcome, ${peer.name}!`)
     ask()
     if (lyre.name === SINGER) sing()
   })
@@ -84,14 +84,14 @@ function play(lyre: Lyre, leave: () => void): void {
       return
     }
 
-    ownSenderOf(lyre).shout(group, replyTo(peer, message))
+    lyre.shout(group, replyTo(peer, message))
     if (isGoodbye(message)) leaveSoon(lyre, leave)
   })
 
   lyre.on('whisper', ({ peer, content }) => {
     const message = text(content)
     if (isCompanion(peer)) return
-    ownSenderOf(lyre).whisper(peer, replyTo(peer, message))
+    lyre.whisper(peer, replyTo(peer, message))
     if (isGoodbye(message)) leaveSoon(lyre, leave)
   })
 }

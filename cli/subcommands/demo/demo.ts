@@ -48,7 +48,10 @@ async function demonstrate(settings: NodeSettings, { signal }: ProcessIo): Promi
   try {
     const json = settings.json === true
     if (json || !isInteractive()) {
-      const lyre = createLyre(nodeOptions({ name, interface: [LOOPBACK], port }))
+      const lyre = createLyre({
+        ...nodeOptions({ name, interface: [LOOPBACK], port }),
+        isInternal: true,
+      })
       return await runScript({ lyre, companions, port, signal, json })
     }
 
@@ -60,12 +63,15 @@ async function demonstrate(settings: NodeSettings, { signal }: ProcessIo): Promi
       '',
     ].join('\n')
     const person = withIdentity({ interface: [LOOPBACK], port })
-    return await runChat((nick = name) => createLyre(nodeOptions({ ...person, name: nick })), {
-      groups: [DEMO_GROUP],
-      signal,
-      intro,
-      leave: () => companions.end(),
-    })
+    return await runChat(
+      (nick = name) => createLyre({ ...nodeOptions({ ...person, name: nick }), isInternal: true }),
+      {
+        groups: [DEMO_GROUP],
+        signal,
+        intro,
+        leave: () => companions.end(),
+      },
+    )
   } finally {
     await companions.end()
   }

@@ -4,7 +4,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { type Lyre, type LyreEvent, type OverrunEvent, text } from '../../../src/index.ts'
 import { eventToJson, formatLine, type JsonLine } from '../../../src/json-lines/event-lines.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { EventFormatter, hintsOf } from '../../shared/event-formatter.ts'
 import { Output } from '../../terminal/output.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
@@ -47,7 +46,7 @@ export async function runScript({
   print(formatter.notice(`three nodes on this machine, beacon port ${port}:`))
   print(formatter.notice(`${lyre.name} (process ${process.pid}), ${companions.names}`))
 
-  ownSenderOf(lyre).join(DEMO_GROUP)
+  lyre.join(DEMO_GROUP)
   const shown = show(lyre, (event) => {
     print(formatter.describe(event))
     printJson(eventToJson(event, Date.now()))
@@ -79,7 +78,7 @@ export async function runScript({
 }
 
 async function show(lyre: Lyre, handle: (event: Event) => void): Promise<void> {
-  for await (const event of ownSenderOf(lyre).events()) handle(event)
+  for await (const event of lyre.events()) handle(event)
 }
 
 type Event = LyreEvent | OverrunEvent
@@ -199,8 +198,8 @@ class Script {
       to === undefined ? `[${DEMO_GROUP}] ${name}: ${text}` : `(whisper to ${to}) ${name}: ${text}`,
     )
     const [peer] = to === undefined ? [] : this.#lyre.peersByName(to)
-    if (to === undefined) ownSenderOf(this.#lyre).shout(DEMO_GROUP, text)
-    else if (peer !== undefined) ownSenderOf(this.#lyre).whisper(peer, text)
+    if (to === undefined) this.#lyre.shout(DEMO_GROUP, text)
+    else if (peer !== undefined) this.#lyre.whisper(peer, text)
   }
 
   /** Waits until all expected lines of a step have arrived. */

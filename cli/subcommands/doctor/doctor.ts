@@ -153,7 +153,7 @@ async function open(
       failures.push({ ...failure, portOwner })
 
       options = without(options, failure)
-      if (options !== undefined) lyre = network.createLyre(options)
+      if (options !== undefined) lyre = network.createLyre({ ...options, isInternal: true })
     }
   }
 

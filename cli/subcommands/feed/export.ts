@@ -100,7 +100,9 @@ function run(
   if (isPath(word)) {
     if (settings.peer !== undefined) throw new UsageError(`${word} is a folder: leave out --peer`)
     return perform(settings, io, (hooks) =>
-      write(hooks.network.createLyre({ networkKey: false }), hooks, { folder: word }),
+      write(hooks.network.createLyre({ networkKey: false, isInternal: true }), hooks, {
+        folder: word,
+      }),
     )
   }
 

@@ -1,5 +1,6 @@
 // Connects a started node to the lines of a program. For backpressure, it stops reading commands
-// while many replies are unread or the network is busy. Events that do not fit become an `overrun`.
+// while many replies are unread or the network is busy. A program that reads slowly slows its
+// senders. Events that still do not fit become an `overrun`.
 
 import type { Readable, Writable } from 'node:stream'
 import { type Lyre, UsageError } from '../../../src/index.ts'
@@ -7,30 +8,29 @@ import { eventToJson, identityOf, type JsonLine } from '../../../src/json-lines/
 import { LINE_BYTES_MAX } from '../../../src/json-lines/json-reader.ts'
 import { type BadBytes, readByteLines } from '../../../src/json-lines/line-reader.ts'
 import { MemoryLimit, STALL_MS } from '../../../src/json-lines/memory-limit.ts'
+import { shutdownOf } from '../../../src/node/node-internals.ts'
+import type { EventStream } from '../../../src/node/reporting/event-stream.ts'
 import type { ProgramOutput } from '../../../src/pipe/outgoing-calls.ts'
 import { PipeSession } from '../../../src/pipe/session.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
 import { JsonOutput } from '../../terminal/json-output.ts'
-import { Recipients } from './recipients.ts'
 
 /**
  * Memory limit for unread replies. Unread events are limited separately, because a program that is
  * blocked in writing a command reads none.
  */
 const UNREAD_BYTES_MAX = 4_194_304
-/** At the end of input, slow peers have this long to read what is queued for them. */
-const LINGER_MS = 10_000
+/** After a signal or a loss, the stop waits no longer than this. */
+const LINGER_MS = 1_000
 const LOST = 'the last messages may not have arrived, because a peer has left or does not answer'
-/** The advice of these warnings is worded for JavaScript. */
-const CODES_OF_WAITS: readonly unknown[] = ['shout-early', 'work-unsent']
-const WAITS =
-  'in lyre pipe, write {"synced":true} for lyre.synced(), and {"waitForPeers":1,"visitors":false} for lyre.waitForPeers()'
 
 /** The lines of a program, in batches. */
 export type Lines = AsyncGenerator<(Uint8Array | BadBytes)[], void>
 
 interface ConnectionOptions extends Pick<ProcessIo, 'output' | 'errors' | 'signal'> {
+  /** Whether the caller tells the backlog of the events when the program reads. */
+  readonly reportsReads?: boolean
   /** Sees each event and reply. */
   readonly onLine?: (line: JsonLine, isDropped: boolean) => void
   /** Called when replies begin to be dropped. Without it, commands wait until they are read. */
@@ -46,17 +46,16 @@ export class PipeConnection {
   readonly #replies = new MemoryLimit(UNREAD_BYTES_MAX)
   /** Aborted by the signal of the options, or when the output breaks. */
   readonly #leaving = new AbortController()
-  readonly #eventsWritten: Promise<void>
-  readonly #recipients: Recipients
+  /** Resolves with the number of events that a program which reads has missed. */
+  readonly #eventsWritten: Promise<number>
   /** Undefined unless replies are being dropped. */
   #droppedCount: number | undefined
 
   /** @param events has to be opened before the node starts, so that it misses none. */
-  constructor(lyre: Lyre, events: ReturnType<Lyre['events']>, options: ConnectionOptions) {
+  constructor(lyre: Lyre, events: EventStream, options: ConnectionOptions) {
     const { output, errors, signal, onLine } = options
     this.#lyre = lyre
     this.#options = options
-    this.#recipients = new Recipients(lyre)
 
     const leave = (): void => this.#leaving.abort()
     this.#output = new JsonOutput(output, leave, errors)
@@ -67,9 +66,6 @@ export class PipeConnection {
     const start = { event: 'start', time: Date.now(), ...identityOf(lyre), endpoint, headers }
     this.#output.writeLine(start)
     const write: ProgramOutput['write'] = (line, limit) => {
-      this.#recipients.handleLine(line)
-      const { event, code } = line
-      if (event === 'warning' && CODES_OF_WAITS.includes(code)) errors.write(`lyre: ${WAITS}\n`)
       if (this.#droppedCount !== undefined && limit === this.#replies) {
         this.#droppedCount++
         onLine?.(line, true)
@@ -79,7 +75,7 @@ export class PipeConnection {
       corkUntilNextTick(output)
       this.#output.writeLine(line, limit)
     }
-    this.#eventsWritten = writeEvents(events, write)
+    this.#eventsWritten = this.#writeEvents(events, write)
     this.#session = new PipeSession(lyre, { replies: this.#replies, write }, this.#leaving.signal)
   }
 
@@ -113,13 +109,12 @@ export class PipeConnection {
   async flush(): Promise<boolean> {
     const { signal } = this.#leaving
     await unlessAborted(this.#session.callsEnded(), signal)
-    const outcome = await this.#recipients.wait(signal)
-    return outcome !== 'lost' && !signal.aborted
+    return (await shutdownOf(this.#lyre).flush(signal)) && !signal.aborted
   }
 
   /**
    * Stops the node with a goodbye, and writes the last lines.
-   * @returns false if it has reported that the last messages may be lost.
+   * @returns false if it has reported that the last messages, or events, may be lost.
    */
   async close(): Promise<boolean> {
     const { signal, errors } = this.#options
@@ -127,13 +122,34 @@ export class PipeConnection {
     // The last replies of calls come before the `stop` event, unless too many are already unread.
     if (!this.#replies.isFull) await stopped
 
-    const outcome = await this.#recipients.wait(this.#leaving.signal)
-    if (outcome === 'lost') errors.write(`lyre: ${LOST}\n`)
+    const { signal: leaving } = this.#leaving
+    const isLost = !(await shutdownOf(this.#lyre).flush(leaving)) && !leaving.aborted
+    if (isLost) errors.write(`lyre: ${LOST}\n`)
 
-    await this.#lyre.stop(outcome !== 'confirmed' ? {} : { lingerMs: LINGER_MS, signal })
-    await this.#eventsWritten
+    await this.#lyre.stop(leaving.aborted || isLost ? { lingerMs: LINGER_MS } : { signal })
+    const missedCount = await this.#eventsWritten
     await this.#output.ready()
-    return outcome !== 'lost'
+    return !isLost && missedCount === 0
+  }
+
+  async #writeEvents(events: EventStream, write: ProgramOutput['write']): Promise<number> {
+    const { backlog } = events
+    const unread = new MemoryLimit(UNREAD_BYTES_MAX)
+    let missedCount = 0
+
+    for await (const event of events) {
+      if (event.type === 'overrun' && backlog?.isRead) {
+        if (missedCount === 0) this.#options.errors.write(`lyre: ${describeOverrun(event.count)}\n`)
+        missedCount += event.count
+      }
+      write(eventToJson(event, Date.now()), unread)
+
+      const room = unread.ready()
+      if (room === undefined) continue
+      await room
+      if (!this.#options.reportsReads && !this.isBroken) backlog?.handleProgress()
+    }
+    return missedCount
   }
 
   async #executeAll(lines: Lines): Promise<boolean> {
@@ -184,13 +200,6 @@ function corkUntilNextTick(stream: Writable): void {
   process.nextTick(() => stream.uncork())
 }
 
-async function writeEvents(
-  events: ReturnType<Lyre['events']>,
-  write: ProgramOutput['write'],
-): Promise<void> {
-  const unread = new MemoryLimit(UNREAD_BYTES_MAX)
-  for await (const event of events) {
-    write(eventToJson(event, Date.now()), unread)
-    await unread.ready()
-  }
+function describeOverrun(count: number): string {
+  return `${count} events were dropped, because the program reads more slowly than they arrive. Let their senders await drained(), or use a feed`
 }

@@ -2,7 +2,7 @@
 // starts the pipe, or the pipe starts the program. docs/reference/pipe.md documents the lines.
 
 import { UsageError } from '../../../src/index.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
+import { openForwardedStream } from '../../../src/node/node-internals.ts'
 import { childVariablesOf } from '../../shared/child-environment.ts'
 import { hintAtDev } from '../../shared/dev-hint.ts'
 import {
@@ -109,17 +109,28 @@ async function pipe(
   if (program !== undefined) checkProgram(program, io.variables)
 
   const want = settings.want ?? (settings.wantNothing ? [] : undefined)
-  const lyre = network.createLyre({ ...nodeOptions(settings), ...limitsOf(settings), want })
+  const lyre = network.createLyre({
+    ...nodeOptions(settings),
+    ...limitsOf(settings),
+    want,
+    zeroCopy: true,
+  })
   hintAtDev(lyre, settings, io)
-  for (const group of settings.group ?? []) ownSenderOf(lyre).join(group)
+  for (const group of settings.group ?? []) lyre.join(group)
   await serveMetrics(settings, () => lyre, errors)
   if (program !== undefined) {
     const variables = childVariablesOf(io.variables, settings.state)
     return runProgram(lyre, command, { ...io, variables })
   }
 
-  const events = ownSenderOf(lyre).events()
-  await lyre.start()
+  const events = openForwardedStream(lyre)
+  try {
+    await lyre.start({ signal: io.signal })
+  } catch (error) {
+    if (io.signal.aborted) return 0
+    throw error
+  }
+
   const connection = new PipeConnection(lyre, events, io)
   let isDelivered: boolean
   try {

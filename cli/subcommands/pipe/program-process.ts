@@ -36,6 +36,8 @@ interface ProgramOptions extends Pick<ProcessIo, 'variables' | 'signal' | 'file'
   warn(text: string): void
   /** Gets the input that the program has ended without reading. */
   onUnread(bytes: Buffer): void
+  /** Called when the program has made room in its input by reading. */
+  onRead(): void
 }
 
 /**
@@ -61,7 +63,7 @@ export async function startProgram(
     guard.release()
     if (pair !== undefined) options.onUnread(await readRest(pair))
   })
-  const input = inputOf(pair?.writer ?? (child.stdin as Writable), options.onUnread)
+  const input = inputOf(pair?.writer ?? (child.stdin as Writable), options)
   return { input, output: child.stdout as Readable, ended }
 }
 

@@ -4,7 +4,7 @@ import type { Writable } from 'node:stream'
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import { recordFirstCommand } from '../../../src/fleet/systemd/first-command.ts'
 import type { Lyre } from '../../../src/index.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
+import { openForwardedStream } from '../../../src/node/node-internals.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { SIGNALLED } from '../../shared/processes/process-tree.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
@@ -37,7 +37,7 @@ export async function runProgram(
   }
 
   const onCommand = recordFirstCommand(lyre.uuid, io.variables)
-  const events = ownSenderOf(lyre).events()
+  const events = openForwardedStream(lyre)
   try {
     await lyre.start({ signal })
   } catch (error) {
@@ -49,6 +49,7 @@ export async function runProgram(
     ...io,
     warn: (text) => log.warn(text),
     onUnread: (bytes) => log.handleUnread(bytes),
+    onRead: () => events.backlog?.handleProgress(),
   }).catch(({ code }: NodeJS.ErrnoException) =>
     crash(`${name} cannot be run (${code}): check its path and its interpreter`, EXIT_USAGE),
   )
@@ -57,6 +58,7 @@ export async function runProgram(
     output: program.input,
     errors,
     signal: deadline,
+    reportsReads: true,
     onLine: (line, isDropped) => log.handleLine(line, isDropped),
     onStall: () => log.warn(`replies are dropped until ${name} reads its standard input`),
   })

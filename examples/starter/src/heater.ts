@@ -4,17 +4,19 @@ import { openMap } from 'lyre/maps'
 import { serve } from 'lyre/services'
 import { heaterService, settingKeys, valueKeys } from './shared.ts'
 
-const lyre = await startLyre({ want: ['temperature'] })
-const live = typedValues(lyre, valueKeys)
-const settings = await openMap(lyre, 'settings', { keys: settingKeys, defaults: true })
-const switchFile = `${await lyre.stateFolder('switch')}/position` // survives restarts and deploys
-let isEnabled = (await loadFile(lyre.disk, switchFile, 'utf8')) !== 'off'
 let isHeating = false
 
 function switchRelay(isOn: boolean) {
   isHeating = isOn
   console.log(isOn ? 'heating' : 'resting') // switch your relay here
 }
+switchRelay(false) // a crash may have left it on
+
+const lyre = await startLyre({ want: ['temperature'] })
+const live = typedValues(lyre, valueKeys)
+const settings = await openMap(lyre, 'settings', { keys: settingKeys, defaults: true })
+const switchFile = `${await lyre.stateFolder('switch')}/position` // survives restarts and deploys
+let isEnabled = (await loadFile(lyre.disk, switchFile, 'utf8')) !== 'off'
 
 function regulate() {
   const target = settings.get('target')
@@ -25,7 +27,6 @@ function regulate() {
   live.set('heating', isHeating)
 }
 
-switchRelay(false) // a crash may have left it on
 lyre.on('stop', () => switchRelay(false))
 void lyre.every(1_000, regulate)
 serve(lyre, heaterService, {

@@ -36,7 +36,7 @@ const ANY_BYTES = 2 ** 48
  * Groups with an overflow policy may use only half of the capacity, so that other messages always
  * fit.
  */
-const POLICY_SHARE = 0.5
+export const POLICY_SHARE = 0.5
 /**
  * From this share of the capacity on, no sender gets a turn. It is above POLICY_SHARE, because a
  * group with a policy can keep a queue that full for ever.
@@ -88,6 +88,27 @@ export class MailboxLimiter {
   }
 
   /**
+   * Like slowest(), for a message that has not been sent yet. It also names a peer whose queue the
+   * message would fill, because any later message would then drop that peer.
+   */
+  endangered(
+    peer: PeerRecord,
+    bytes: number,
+    peers: ReadonlyMap<unknown, PeerRecord>,
+  ): PeerRecord | undefined {
+    if (peer.mailbox.wouldFill(bytes)) return peer
+    return this.#fitsTotalLimit({ bytes, referenceCount: 0 }) ? undefined : this.#fullest(peers)
+  }
+
+  /** Whether a message of this size is far from all limits, whichever peer it is for. */
+  isHarmless(bytes: number): boolean {
+    const { queueBytesMax, queueTotalBytesMax, queueMessagesMax } = this.#limits
+    const { waitingBytes, waiting } = this.#counts
+    const hasBytes = waitingBytes + bytes <= Math.min(queueBytesMax, queueTotalBytesMax)
+    return hasBytes && waiting < queueMessagesMax * POLICY_SHARE
+  }
+
+  /**
    * Applies the policy of a group if a mailbox is half full.
    * @returns `room`: the next shout can be queued. `dropped`: the oldest shout was dropped; call
    *   relieve() again. `refused`: the next shout has to be left out.
@@ -110,7 +131,10 @@ export class MailboxLimiter {
    * Whether a message fits the total limit. A message that already waits in one mailbox takes no
    * more memory in another.
    */
-  #fitsTotalLimit({ bytes, referenceCount }: QueuedMessage): boolean {
+  #fitsTotalLimit({
+    bytes,
+    referenceCount,
+  }: Pick<QueuedMessage, 'bytes' | 'referenceCount'>): boolean {
     if (referenceCount > 0 || bytes === 0) return true
     return this.#counts.waitingBytes + bytes <= this.#limits.queueTotalBytesMax
   }

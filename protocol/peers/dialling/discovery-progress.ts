@@ -14,6 +14,8 @@ import { UnreachedNodes } from './unreached-nodes.ts'
  * with default options. This is the only guess about when all nodes have been heard.
  */
 export const LISTEN_MS = 2_000
+/** A round of a scan takes 13 s on a network with 256 addresses. */
+export const SCAN_ROUND_MS = 15_000
 
 /**
  * How long a lost machine is remembered. Limited, so that a machine that is gone for good does not
@@ -40,6 +42,11 @@ export class DiscoveryProgress {
   ways: readonly string[] = []
   /** When these mechanisms will have had time to find all nodes. */
   endAt = NEVER
+  /**
+   * When the search of the node's start has ended, unless it was cut short (members.md, "The
+   * start").
+   */
+  startSearchedAt = -NEVER
   /** When a peer last expired, by its host. Undefined until one does. */
   #expiredAt: RecentMap<string, number> | undefined
   /** The endpoints that this node has dialled as seeds. Undefined until it does. */
@@ -47,6 +54,10 @@ export class DiscoveryProgress {
   /** The last search for the members of each group. Undefined until one has ended. */
   #searches: RecentMap<string, GroupSearch> | undefined
   readonly unreached = new UnreachedNodes()
+
+  get hasStartSearched(): boolean {
+    return this.startSearchedAt > -NEVER
+  }
 
   /** A Sync has searched for the members of a group (members.md 6). */
   handleSearched(group: string, at: number): void {
@@ -97,6 +108,7 @@ export class DiscoveryProgress {
   clear(): void {
     this.ways = []
     this.endAt = NEVER
+    this.startSearchedAt = -NEVER
     this.#expiredAt = undefined
     this.#seeds = undefined
     this.#searches = undefined

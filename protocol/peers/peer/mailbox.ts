@@ -5,7 +5,6 @@
 // once: as waiting, unconfirmed, confirmed, lost or dropped.
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
-import type { QueuePosition } from '../../base/queue-position.ts'
 import { BytesInFlight, OVERHEAD_BYTES } from '../../links/bytes-in-flight.ts'
 import { LinkEstimate, PING_BYTES_ASSUMED, PINGS_PER_WINDOW } from '../../links/link-estimate.ts'
 import { COPY_BYTES_MAX } from '../../zmtp/frame-writer.ts'
@@ -14,7 +13,7 @@ import type { ZreCommand } from '../../zre/zre.ts'
 import { LatestShouts } from './latest-shouts.ts'
 import { CONGESTED_BYTES_MAX, type MailboxLimits, MessageQueue } from './message-queue.ts'
 import { isContent, type MessageCounts, type QueuedMessage } from './queued-message.ts'
-import { type SendTag, TrackedSends } from './tracked-sends.ts'
+import { TrackedSends } from './tracked-sends.ts'
 import { type Mark, WrittenMessages } from './written-messages.ts'
 
 /** Encodes messages and writes them to a connection. */
@@ -61,6 +60,8 @@ const WIRE_SHARE = 16
  * copied.
  */
 const LARGE_SHARE = 32
+/** A burst may use this share of `queueMessagesMax`. */
+const BURST_SHARE = 63 / 64
 /** How many of our replies (PING-OK, ELECT and LEADER) may be queued for one peer. */
 const REPLIES_MAX = 64
 /** Approximate memory of a message without its content. */
@@ -87,10 +88,11 @@ export class Mailbox {
   /** Undefined until a shout with the policy `keep-latest` has had to wait. */
   latest: LatestShouts<QueuedMessage> | undefined = undefined
 
+  readonly tracked = new TrackedSends()
+
   readonly #counts: MessageCounts
   readonly #queue: MessageQueue
   readonly #written: WrittenMessages
-  readonly #trackedSends = new TrackedSends()
   /** The HELLO that begins an epoch, until it leaves. */
   #hello: ZreCommand | undefined
   /** Whether the peer has entered, so that messages of the application may leave. */
@@ -149,15 +151,17 @@ export class Mailbox {
   // Sending.
 
   /**
-   * @param tag tracks the message as trackLastSend() does, without the cost of a call.
+   * @param isOfProgram whether a stop has to wait for the message.
    * @returns whether the caller has to start a write.
    */
-  push(message: QueuedMessage, tag?: SendTag): boolean {
+  push(message: QueuedMessage, isOfProgram = false): boolean {
     const queue = this.#queue
     const written = this.#written
-    if (tag !== undefined) {
-      this.#trackedSends.tag = tag
-      this.#trackedSends.contents = written.contentCount + queue.contentCount + 1
+    if (isOfProgram) {
+      const { tracked } = this
+      tracked.messageCount =
+        tracked.message > written.settled.contents ? tracked.messageCount + 1 : 1
+      tracked.message = written.contentCount + queue.contentCount + 1
     }
 
     // Only messages of the application have bytes, so isContent() is needed only for empty ones.
@@ -265,6 +269,13 @@ export class Mailbox {
     const { bytes, largestBytes } = this.#queue
     if (latest === undefined) return bytes - largestBytes
     return bytes + latest.bytes - Math.max(largestBytes, latest.largestBytes)
+  }
+
+  /** Whether a message of this size would leave no room for the small ones that Lyre needs. */
+  wouldFill(bytes: number): boolean {
+    const { count, largestBytes, limits } = this.#queue
+    const excessBytes = this.excessBytes + Math.min(bytes, largestBytes)
+    return excessBytes > limits.queueBytesMax || count >= limits.queueMessagesMax * BURST_SHARE
   }
 
   /** Whether the mailbox has reached this share of its limits. */
@@ -436,69 +447,14 @@ export class Mailbox {
 
   // What a stop or an exit has to deliver.
 
-  /** Tracks the last message, so that a stop waits for it (tracked-sends.ts). */
-  trackLastSend(tag: SendTag): void {
-    this.#trackedSends.add(tag, this.contentCount)
+  /** How many messages of the application were written. */
+  get writtenContentCount(): number {
+    return this.#written.contentCount
   }
 
-  /**
-   * Follows the last send that is tracked now. Later sends do not change the result.
-   * @param ignored a tag whose sends do not count.
-   * @returns a function that gives its tag, or undefined once the peer has confirmed it.
-   */
-  watchTrackedSend(ignored?: SendTag): () => SendTag | undefined {
-    const { tag, contents } = this.#trackedSends.last(ignored)
-    return () => (this.#isSettled(contents) ? undefined : tag)
-  }
-
-  /** The tag of the last tracked send, if that still waits in the queue. */
-  queuedTag(ignored?: SendTag): SendTag | undefined {
-    const { tag, contents } = this.#trackedSends.last(ignored)
-    return this.#written.contentCount < Math.min(contents, this.contentCount) ? tag : undefined
-  }
-
-  /**
-   * The tag of the last tracked send, unless the peer has confirmed it or has answered a later one.
-   */
-  unreadTag(ignored?: SendTag): SendTag | undefined {
-    const send = this.#trackedSends.last(ignored)
-    const isRead = this.#trackedSends.isAnswered(send) || this.#isSettled(send.contents)
-    return isRead ? undefined : send.tag
-  }
-
-  /** The peer has replied to the message that ends here, for example to a call. */
-  handleRead(position: QueuePosition): void {
-    // The position was noted when the message was queued. If earlier messages were dropped from the
-    // queue after that, it can lie beyond all that was written, and then it proves nothing.
-    if (position.contents <= this.#written.contentCount) this.#trackedSends.handleAnswer(position)
-  }
-
-  /**
-   * How many bytes were written after the last message that the peer has replied to. Infinity if it
-   * has confirmed later messages since, so that the reply is of no use any more.
-   */
-  get unreadBytes(): number {
-    const { contents = -1, bytes = 0 } = this.#trackedSends.answered ?? {}
-    return contents >= this.#written.settled.contents
-      ? this.inFlight.position - bytes
-      : Number.POSITIVE_INFINITY
-  }
-
-  /** @returns a function that says whether the application's messages so far are read or lost. */
-  watchDelivery(): () => boolean {
-    const goal = this.contentCount
-    return () => this.#isSettled(goal)
-  }
-
-  /** @returns a function that says whether the last message of the application still waits. */
-  watchQueue(): () => boolean {
-    const goal = this.contentCount
-    return () => this.#queue.contentCount > 0 && this.#written.contentCount < goal
-  }
-
-  /** Whether the first `contents` messages are confirmed or lost. Dropped ones lower the goal. */
-  #isSettled(contents: number): boolean {
-    return this.#written.settled.contents >= Math.min(contents, this.contentCount)
+  /** How many messages of the application are confirmed or lost. */
+  get settledContentCount(): number {
+    return this.#written.settled.contents
   }
 }
 

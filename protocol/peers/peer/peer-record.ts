@@ -6,7 +6,7 @@ import type { Uuid } from '../../base/bytes.ts'
 import { NEVER } from '../../base/time.ts'
 import { publicGroups } from '../../channels/channels.ts'
 import type { Claim, Device } from '../../devices/device.ts'
-import { type Headers, type Hello, NO_HEADERS, type ZreMessage } from '../../zre/zre.ts'
+import { type Headers, type Hello, isObserver, NO_HEADERS, type ZreMessage } from '../../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
 import type { ConnectionId, Outbound } from './connection-states.ts'
 import { DialBackoff } from './dial-backoff.ts'
@@ -96,7 +96,7 @@ const NO_GROUPS: readonly string[] = Object.freeze([])
 
 /**
  * The record of one peer. Only its own methods change it, except that ConnectionTable writes
- * `outbound`, `inboundId` and `hasNamedInbox`.
+ * the fields about connections.
  */
 export class PeerRecord {
   /** The key of the record in the table of peers. While `isSeed`, it is the endpoint. */
@@ -114,6 +114,8 @@ export class PeerRecord {
   outbound: Outbound
   /** The connection over which the peer sends. It may be the same as the outbound one. */
   inboundId: ConnectionId | undefined = undefined
+  /** When the peer's side last closed one of the two connections. A reset does not count. */
+  closedAt = -NEVER
   /**
    * Whether the peer's inbox identifies itself by its uuid in the handshake, as Lyre's inboxes do.
    */
@@ -152,6 +154,8 @@ export class PeerRecord {
   givenName = ''
   name = ''
   headers: Headers = NO_HEADERS
+  /** Whether it only looks at its groups. It is a field, because each shout reads it. */
+  isObserver = false
   /** Its own count of its joins and leaves, modulo 256. */
   status = 0
   /** The sequence of the last message that it has sent. The name is that of C Zyre. */
@@ -290,6 +294,10 @@ export class PeerRecord {
     this.reportedAt = now
   }
 
+  handleClose(now: number): void {
+    this.closedAt = now
+  }
+
   /** @returns false if the peer was already marked unreachable. */
   handleUnreachable(reason: string, code: UnreachableCode = 'other'): boolean {
     const isNews = this.unreachable === undefined
@@ -327,6 +335,7 @@ export class PeerRecord {
     this.givenName = name
     this.name = name
     this.headers = headers
+    this.isObserver = isObserver({ headers })
     this.status = status
     this.wantSequence = 1
     this.#groups = groups.length > 0 ? new Set(groups) : undefined

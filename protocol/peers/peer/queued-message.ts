@@ -1,9 +1,8 @@
 // A message on its way to a peer, and the counts of what has become of such messages.
 // Spec: harmony.md 5.7 to 5.10.
 
-import { isOfLog, MEMBERS_GROUP } from '../../channels/channels.ts'
+import { BEHIND_GROUP, isOfLog, MEMBERS_GROUP } from '../../channels/channels.ts'
 import type { ZreCommand, ZreMessage } from '../../zre/zre.ts'
-import type { SendTag } from './tracked-sends.ts'
 
 /**
  * A waiting message, shared by the mailboxes of all members of a group. It extends the command
@@ -18,8 +17,6 @@ export type QueuedMessage = ZreCommand & {
   signal?: Withdrawal
   /** Takes turns with the other senders on a busy link. Missing for the program. */
   sender?: string
-  /** The tag of a shout with the policy `keep-latest`, which is tracked only once it leaves. */
-  tag?: SendTag
 }
 
 /** Cancels a message while it is still queued. A subset of AbortSignal. */
@@ -66,5 +63,7 @@ export function createMessageCounts(): MessageCounts {
 /** Whether a message came from the application, and so counts in MessageCounts. */
 export function isContent(command: ZreCommand | ZreMessage): boolean {
   if (command.type === 'whisper') return !isOfLog(command.content[0])
-  return command.type === 'shout' && command.group !== MEMBERS_GROUP
+  return (
+    command.type === 'shout' && command.group !== MEMBERS_GROUP && command.group !== BEHIND_GROUP
+  )
 }

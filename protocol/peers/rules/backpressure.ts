@@ -23,6 +23,8 @@ const JUST_IN_TIME_MS = 20
  * has to take this many round trips longer than LARGE_MS to be worth that.
  */
 const LARGE_ROUND_TRIPS = 4
+/** Only one larger shout of a group is in flight on a link that has not been measured. */
+const UNMEASURED_BYTES_MAX = 32_768
 
 /**
  * Whether a sender should wait before it sends more to a peer.
@@ -41,20 +43,26 @@ export function mustWait(peer: PeerRecord, sender: Sender, linkCount = 1): boole
   return mailbox.inFlight.bytesOf(sender) > Math.min(shareBytes, bytes / 2)
 }
 
+/** Whether the program should wait for a peer: for its link, or for its program. */
+export function mustProgramWait(state: PeerMachineState, peer: PeerRecord, linkCount = 1): boolean {
+  return mustWait(peer, undefined, linkCount) || state.slowReceivers.slowsDown(peer)
+}
+
 /**
  * Whether the program should wait for any peer. The links that it is filling share the assumed
  * rate.
- * @param everyMember whether evasive and silent peers count.
+ * @param everyMember whether evasive and silent peers count although their queues have room.
  */
-export function mustWaitForAnyPeer({ peers }: PeerMachineState, everyMember: boolean): boolean {
+export function mustWaitForAnyPeer(state: PeerMachineState, everyMember: boolean): boolean {
   let linkCount = 0
-  for (const peer of peers.values()) {
+  for (const peer of state.peers.values()) {
     if (peer.mailbox.inFlight.bytes > SHARED_WINDOW_BYTES_MIN && hasBound(peer)) linkCount++
   }
 
-  for (const peer of peers.values()) {
-    const isCounted = peer.present && (everyMember || isResponsive(peer))
-    if (isCounted && mustWait(peer, undefined, Math.max(1, linkCount))) return true
+  for (const peer of state.peers.values()) {
+    if (!peer.present || peer.isObserver) continue
+    if (!mustProgramWait(state, peer, Math.max(1, linkCount))) continue
+    if (everyMember || isResponsive(peer) || !hasRoom(state, peer)) return true
   }
   return false
 }
@@ -64,35 +72,43 @@ export function mustWaitForAnyPeer({ peers }: PeerMachineState, everyMember: boo
  * @param isSkipped chooses the members that do not count.
  */
 export function mustWaitForAnyMember(
+  state: PeerMachineState,
   members: ReadonlySet<PeerRecord>,
   isSkipped?: (peer: PeerRecord) => boolean,
 ): boolean {
   let linkCount = 0
   for (const peer of members) if (hasBound(peer)) linkCount++
   for (const peer of members) {
-    if (mustWait(peer, undefined, linkCount) && !isSkipped?.(peer)) return true
+    if (!peer.isObserver && mustProgramWait(state, peer, linkCount) && !isSkipped?.(peer))
+      return true
   }
   return false
 }
 
 /**
- * Like mustWaitForAnyMember(), but a member that has stopped answering does not hold up the others.
- * If no member answers, all count, because more messages would only overflow their queues
- * (links.md 5.5).
+ * Like mustWaitForAnyMember(), but a member that has stopped answering does not hold up the others
+ * while its queue has room. If no member answers, all count, because more messages would only fill
+ * their queues (links.md 5.5).
  */
-export function mustWaitForGroup(
-  { confirmations }: PeerMachineState,
-  members: ReadonlySet<PeerRecord>,
-  now: number,
-): boolean {
-  const isPaused = (peer: PeerRecord): boolean => now >= confirmations.pauseAt(peer)
-  const isAnswering = (peer: PeerRecord): boolean => isResponsive(peer) && !isPaused(peer)
-  if (![...members].some(isAnswering)) return mustWaitForAnyMember(members)
+export function mustWaitForGroup(state: PeerMachineState, group: string, now: number): boolean {
+  const members = state.groups.members(group) ?? new Set()
+  const isPaused = (peer: PeerRecord): boolean => now >= state.confirmations.pauseAt(peer)
+  const isAnswering = (peer: PeerRecord): boolean =>
+    !peer.isObserver && isResponsive(peer) && !isPaused(peer)
+  if (![...members].some(isAnswering)) return mustWaitForAnyMember(state, members)
 
+  const hasPolicy = state.mailboxLimiter.policyOf(group) !== undefined
   // The fixed limits keep a short pause from overflowing a queue on a fast link.
   const isSkipped = (peer: PeerRecord): boolean =>
-    !isResponsive(peer) || (isPaused(peer) && !peer.mailbox.congested)
-  return mustWaitForAnyMember(members, isSkipped)
+    isResponsive(peer)
+      ? isPaused(peer) && !peer.mailbox.congested && !state.slowReceivers.slowsDown(peer)
+      : hasPolicy || hasRoom(state, peer)
+  return mustWaitForAnyMember(state, members, isSkipped)
+}
+
+/** Whether more messages can wait for an absent peer without the risk that it is dropped. */
+function hasRoom({ mailboxLimiter }: PeerMachineState, { mailbox }: PeerRecord): boolean {
+  return !mailbox.congested || !mailboxLimiter.isCrowded(mailbox)
 }
 
 /** Whether a peer is neither evasive nor silent. */
@@ -110,7 +126,7 @@ export function mustKeep(
   bytes: number,
 ): boolean {
   const { mailbox } = peer
-  if (!peer.isUp) return true
+  if (!peer.isUp || state.slowReceivers.slowsDown(peer)) return true
   if (mailbox.inFlight.bytesOf(senderOf(group)) === 0) return false
 
   // A peer that pauses has a queue too, however few bytes are in it.
@@ -118,6 +134,9 @@ export function mustKeep(
   const askedAt = state.confirmations.requestTo(peer)?.at ?? state.now
   const isOverdue = state.now - askedAt > estimate.roundTripMs + FRESH_MS
   if (isOverdue || mailbox.congested) return true
+
+  // The assumed rate may be far too high, as for many members on one slow radio.
+  if (!estimate.isMeasured && hasBound(peer) && bytes > UNMEASURED_BYTES_MAX) return true
 
   // If many shouts are dropped anyway, a queue in front of a large one only makes it older.
   const largeMs = LARGE_MS + LARGE_ROUND_TRIPS * estimate.roundTripMs

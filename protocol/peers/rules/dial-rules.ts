@@ -225,8 +225,14 @@ function handleAbsence(state: PeerMachineState, peer: PeerRecord, failure: DialF
 export function endIfGone(state: PeerMachineState, peer: PeerRecord): boolean {
   const { missingSince } = peer.addressBook
   if (missingSince === undefined || peer.inboundId !== undefined) return false
-  const ms = state.now - Math.max(missingSince, peer.liveness.lastAt)
-  if (ms < MISSING_MS_MAX && !isQuiet(ms, state.options) && !hasSuccessor(state, peer)) return false
+  const { options, now } = state
+  const { lastAt } = peer.liveness
+  // A program that ends closes its connections. A peer whose connections were only reset, or fell
+  // silent, may have left the network, and another machine may have got its address.
+  const mayHaveMoved = peer.closedAt < lastAt && state.isRemote(peer)
+  const ms = now - Math.max(missingSince, lastAt)
+  const isOverdue = !mayHaveMoved && (ms >= MISSING_MS_MAX || isQuiet(ms, options))
+  if (!isOverdue && !hasSuccessor(state, peer, mayHaveMoved)) return false
   state.end(peer, { cause: 'link', reason: 'it no longer listens at its endpoint' })
   return true
 }
@@ -234,14 +240,16 @@ export function endIfGone(state: PeerMachineState, peer: PeerRecord): boolean {
 /**
  * Whether a new node has entered from a peer's machine since that peer was lost. If so, no firewall
  * explains the loss.
+ * @param needsName whether it also needs the peer's name, because the address proves nothing.
  */
 function hasSuccessor(
   { peers }: PeerMachineState,
-  { outbound, liveness, addressBook }: PeerRecord,
+  { outbound, liveness, addressBook, name }: PeerRecord,
+  needsName: boolean,
 ): boolean {
   const lostAt = Math.max('downAt' in outbound ? outbound.downAt : NEVER, liveness.lastAt)
   for (const other of peers.values()) {
-    const isNew = other.present && other.sinceAt > lostAt
+    const isNew = other.present && other.sinceAt > lostAt && (!needsName || other.name === name)
     if (isNew && other.addressBook.reportedBy === addressBook.reportedBy) return true
   }
   return false

@@ -35,6 +35,7 @@ export function handleLoss(
 ): void {
   const { outbound } = peer
   state.connections.handleLoss(connection)
+  if (loss.type === 'lost' && loss.isClosed) peer.handleClose(state.now)
   if (connection === outbound.connection) handleOutboundLoss(state, peer, outbound, loss)
   else handleInboundLoss(state, peer, loss)
 }
@@ -150,6 +151,7 @@ export function leave(
   state.groups.exit(peer)
   for (const group of peer.mailbox.latest?.groups() ?? []) dropLatest(state, peer, group)
   state.stalledSessions.remove(peer)
+  state.slowReceivers.remove(peer)
   state.presentCount--
   state.discoveryProgress.unreached.delete(peer.uuid)
   if (cause === 'expired') state.discoveryProgress.handleExpired(peer, state.now)

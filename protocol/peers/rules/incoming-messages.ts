@@ -1,13 +1,13 @@
 // Handles the messages of entered peers.
 // Spec: harmony.md 3.5, 4.1 to 4.3, 4.8 and 4.9; elections.md.
 
-import { EXIT_GROUP, MEMBERS_GROUP } from '../../channels/channels.ts'
+import { BEHIND_GROUP, EXIT_GROUP, MEMBERS_GROUP } from '../../channels/channels.ts'
 import type { ZreMessage } from '../../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from '../elections.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { handleMembers } from './member-list-responder.ts'
-import { dropLatest, post } from './outgoing-messages.ts'
+import { dropLatest, post, sendLatest } from './outgoing-messages.ts'
 import { startProbe } from './probe-rules.ts'
 import { renew } from './quiet-peer-pings.ts'
 
@@ -94,7 +94,7 @@ export function limitGroups(state: PeerMachineState, newest: PeerRecord): void {
   state.end(peer, { cause: 'refused', reason })
 }
 
-/** A shout to a group that this node has not joined. Two such groups are part of the protocol. */
+/** A shout to a group that this node has not joined. Three such groups are part of the protocol. */
 function handleUnjoinedShout(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -102,7 +102,16 @@ function handleUnjoinedShout(
 ): void {
   if (group === MEMBERS_GROUP) handleMembers(state, peer, content)
   else if (group === EXIT_GROUP) startProbe(state, peer, 'goodbye')
+  else if (group === BEHIND_GROUP) handleBehind(state, peer, content[0]?.[0] === 1)
   else state.count('shout-after-leave')
+}
+
+/** The program of a peer has fallen behind, or has caught up (links.md 8.2). */
+function handleBehind(state: PeerMachineState, peer: PeerRecord, isBehind: boolean): void {
+  state.slowReceivers.handleReport(peer, isBehind)
+  if (isBehind) return
+  sendLatest(state, peer)
+  state.effects.push({ type: 'caught-up' })
 }
 
 function handleJoin(

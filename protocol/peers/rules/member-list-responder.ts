@@ -23,8 +23,6 @@ import { post } from './outgoing-messages.ts'
 
 /** Upper bound for the bytes of a SHOUT other than its content. */
 const HEADER_BYTES_MAX = 64
-/** Marks a node that joins every group only to display its messages. */
-const OBSERVER_HEADER = 'lyre-observer'
 /** The discovery sources that mean that a node announces itself publicly. */
 const ANNOUNCING: readonly Source[] = ['beacon', 'gossip', 'mdns']
 
@@ -64,9 +62,9 @@ export function standingOf(peer: PeerRecord, group: string): Standing {
  * Whether a peer is an active member of a group, and has not joined only to send requests or to
  * observe (members.md 2.6).
  */
-export function answersIn({ groups, headers }: PeerRecord, group: string): boolean {
+export function answersIn({ groups, isObserver }: PeerRecord, group: string): boolean {
   if (group === '') return true
-  const isLooking = headers[OBSERVER_HEADER] === 'yes' && channelOfGroup(group) === undefined
+  const isLooking = isObserver && channelOfGroup(group) === undefined
   return groups.has(group) && !groups.has(idleGroupOf(group)) && !isLooking
 }
 
@@ -145,9 +143,9 @@ function isGuest(
   return !isProgramGroup && pair.every(({ headers }) => Object.hasOwn(headers, VISITOR_HEADER))
 }
 
-function guestOf({ uuid, headers }: PeerRecord, group: string): Guest {
+function guestOf({ uuid, headers, isObserver }: PeerRecord, group: string): Guest {
   const isVisiting = group === '' && Object.hasOwn(headers, VISITOR_HEADER)
-  return { uuid, isOnlooker: isVisiting || headers[OBSERVER_HEADER] === 'yes' }
+  return { uuid, isOnlooker: isVisiting || isObserver }
 }
 
 /** Like standingOf(), but a new record does not make an unreachable node new (members.md 2.8). */

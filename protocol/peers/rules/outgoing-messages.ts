@@ -1,14 +1,18 @@
 // Queues messages to peers, and asks peers what they have read.
 // Spec: harmony.md 4.8, 4.9, 5.8 and 7.6 to 7.8.
 
-import { isOfLog } from '../../channels/channels.ts'
+import { BEHIND_GROUP, channelOfGroup, isOfLog } from '../../channels/channels.ts'
 import { LITTLE_BYTES } from '../../links/links.ts'
 import type { Frames } from '../../zre/zre.ts'
 import { LARGE_BYTES } from '../delivery/long-queues.ts'
-import { CROWDED_SHARE, type OverflowPolicy, sizeOf } from '../delivery/mailbox-limiter.ts'
+import {
+  CROWDED_SHARE,
+  type OverflowPolicy,
+  POLICY_SHARE,
+  sizeOf,
+} from '../delivery/mailbox-limiter.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { QueuedMessage, Withdrawal } from '../peer/queued-message.ts'
-import type { SendTag } from '../peer/tracked-sends.ts'
 import type { Mark } from '../peer/written-messages.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { mustKeep, senderOf } from './backpressure.ts'
@@ -21,7 +25,7 @@ export function whisper(
   peer: PeerRecord | undefined,
   content: Frames,
   signal?: Withdrawal,
-  tag?: SendTag,
+  isOfProgram = false,
   sender?: string,
 ): number {
   if (peer === undefined || !peer.present) return 0
@@ -30,7 +34,7 @@ export function whisper(
   if (signal !== undefined) message.signal = signal
   if (sender !== undefined) message.sender = sender
   if (bytes > LARGE_BYTES) state.longQueues.handleLarge(peer, bytes)
-  return post(state, peer, message, tag)
+  return post(state, peer, message, isOfProgram)
 }
 
 /** @returns how many peers get the message. */
@@ -38,7 +42,7 @@ export function shout(
   state: PeerMachineState,
   group: string,
   content: Frames,
-  tag?: SendTag,
+  isOfProgram = false,
   sender?: string,
 ): number {
   const peers = state.groups.members(group)
@@ -51,43 +55,57 @@ export function shout(
     referenceCount: 0,
   }
   const policy = state.mailboxLimiter.policyOf(group)
-  if (policy === 'keep-latest') return shoutLatest(state, group, message, tag)
+  if (policy === 'keep-latest') return shoutLatest(state, group, message)
   if (sender !== undefined) message.sender = sender
 
   let count = 0
   for (const peer of peers) {
     if (message.bytes > LARGE_BYTES) state.longQueues.handleLarge(peer, message.bytes)
     if (policy !== undefined && !applyOverflowPolicy(state, peer, { group, policy })) continue
+    if (peer.isObserver && sender === undefined && channelOfGroup(group) === undefined) {
+      showTo(state, peer, message)
+      continue
+    }
     // A group with a policy expects losses.
-    count += post(state, peer, message, policy === undefined ? tag : undefined)
+    count += post(state, peer, message, isOfProgram && policy === undefined)
   }
   return count
 }
 
+/**
+ * No sender waits for an observer, so one that is too slow misses shouts instead of being dropped
+ * (harmony.md 7.16).
+ */
+function showTo(state: PeerMachineState, observer: PeerRecord, message: QueuedMessage): void {
+  if (observer.mailbox.full(POLICY_SHARE)) state.count('observer-skipped')
+  else post(state, observer, message)
+}
+
 /** Shouts to a group with the policy `keep-latest` (links.md 6). */
-function shoutLatest(
-  state: PeerMachineState,
-  group: string,
-  message: QueuedMessage,
-  tag: SendTag | undefined,
-): number {
+function shoutLatest(state: PeerMachineState, group: string, message: QueuedMessage): number {
   message.sender = senderOf(group)
-  if (tag !== undefined) message.tag = tag
   let count = 0
   for (const peer of state.groups.members(group) ?? []) {
     const { mailbox } = peer
+    const weight = peer.isObserver ? 0 : 1
     mailbox.latest?.handleOffer(group)
     dropLatest(state, peer, group)
     if (!mustKeep(state, peer, group, message.bytes) && !mailbox.full(CROWDED_SHARE)) {
-      count += post(state, peer, message, tag)
+      count += weight * postLatest(state, peer, message)
       continue
     }
 
     mailbox.keepLatest(group, message)
     if (state.mailboxLimiter.isCrowded(mailbox)) dropLatest(state, peer, group)
-    else count++
+    else count += weight
     requestConfirmation(state, peer)
   }
+  return count
+}
+
+function postLatest(state: PeerMachineState, peer: PeerRecord, message: QueuedMessage): number {
+  const count = post(state, peer, message)
+  peer.mailbox.tracked.latest = peer.mailbox.contentCount
   return count
 }
 
@@ -98,8 +116,7 @@ export function sendLatest(state: PeerMachineState, peer: PeerRecord): void {
   for (const group of mailbox.latest.groups()) {
     const bytes = mailbox.latest.bytesOf(group)
     if (mustKeep(state, peer, group, bytes) || mailbox.full(CROWDED_SHARE)) continue
-    const message = mailbox.latest.take(group) as QueuedMessage
-    post(state, peer, message, message.tag)
+    postLatest(state, peer, mailbox.latest.take(group) as QueuedMessage)
   }
   requestConfirmation(state, peer)
 }
@@ -110,7 +127,8 @@ export function sendAllLatest(state: PeerMachineState): void {
     const { latest } = peer.mailbox
     for (const group of latest?.groups() ?? []) {
       const message = latest?.take(group) as QueuedMessage
-      if (peer.mailbox.push(message, message.tag)) write(state, peer)
+      if (peer.mailbox.push(message)) write(state, peer)
+      peer.mailbox.tracked.latest = peer.mailbox.contentCount
     }
   }
 }
@@ -122,8 +140,16 @@ export function dropLatest(state: PeerMachineState, { mailbox }: PeerRecord, gro
 
 /** The next turn of a shout comes with an answer, so its PING does not wait for the other peers. */
 function requestConfirmation(state: PeerMachineState, peer: PeerRecord): void {
+  // A peer that is behind says by itself when it has caught up.
+  if (state.slowReceivers.slowsDown(peer)) return
   if (peer.canAnswerPing) sendZmtpPing(state, peer)
   else if (peer.isUp) requestZreConfirmation(state, peer)
+}
+
+/** Tells a Lyre peer whether our program is behind with its messages (links.md 8.1). */
+export function sendBehind(state: PeerMachineState, peer: PeerRecord, isBehind: boolean): void {
+  const content = [Uint8Array.of(Number(isBehind))]
+  post(state, peer, { type: 'shout', group: BEHIND_GROUP, content, bytes: 0, referenceCount: 0 })
 }
 
 /** Sends JOIN or LEAVE to all peers that have our HELLO. */
@@ -150,14 +176,14 @@ export function post(
   state: PeerMachineState,
   peer: PeerRecord,
   message: QueuedMessage,
-  tag?: SendTag,
+  isOfProgram = false,
 ): number {
   // A peer that has our HELLO but no connection gets the message over its next connection.
   if (!peer.isUp && peer.mailbox.resendable === undefined && !peer.present) return 0
   const slowest = state.mailboxLimiter.slowest(peer, message, state.peers)
   if (slowest !== undefined) endSlowest(state, slowest)
   if (slowest === peer) return 0
-  if (peer.mailbox.push(message, tag)) {
+  if (peer.mailbox.push(message, isOfProgram)) {
     write(state, peer)
     if (state.confirmations.isOccasional(peer, state.now)) sendZmtpPing(state, peer)
   }

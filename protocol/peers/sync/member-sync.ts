@@ -39,6 +39,8 @@ export interface SyncOptions {
    * an earlier wait has searched for this group (members.md 6).
    */
   readonly listens: 'now' | 'once' | 'start' | 'never'
+  /** Whether start() waits for this search. The waits right after it then need not listen again. */
+  readonly isOfStart?: boolean | undefined
   /** The longest time to wait, in milliseconds. Default: as long as there is progress. */
   readonly timeoutMs?: number | undefined
   /** What the caller knows already. It counts only after a search with `once`. */
@@ -174,6 +176,8 @@ export class MemberSync {
     // A wait that has run out of time counts too, or short waits would search for ever.
     if (isFinal && (isVouched || !cannotListenYet) && listens === 'once' && !this.#isRepeat)
       discoveryProgress.handleSearched(group, isVouched ? this.#state.now : discoveryProgress.endAt)
+    if (isFinal && hasSearched && this.#options.isOfStart)
+      discoveryProgress.startSearchedAt = this.#state.now
     if (isFinal) this.#noteUnreached()
     return {
       isComplete: hasSearched && missing.length === 0 && (needsNoSearch || contacts === 'answered'),
@@ -343,6 +347,8 @@ function listenMsOf(
 ): number {
   if (listens !== 'once') return listens === 'now' ? LISTEN_MS : 0
   const last = discoveryProgress.lastFor(group)
+  if (last === undefined && now < discoveryProgress.startSearchedAt + LISTEN_MS) return 0
+
   const members = [...peers.values()].filter((peer) => peer.present && answersIn(peer, group))
   if (last === undefined || last.hasLostMachine || members.length === 0) return LISTEN_MS
 

@@ -2,7 +2,7 @@
 // simulated one, or fail the run. This is the only file of the simulator that imports the entry
 // points, so that programs and their nodes use the same copy of Lyre.
 
-import { noteSignal } from '../../../src/base/signalled-stop.ts'
+import { awaitedBy, noteSignal } from '../../../src/base/signalled-stop.ts'
 import type { Disk } from '../../../src/host/host.ts'
 import { startAsProgram } from '../../../src/host/system/signal-handling.ts'
 import type * as Main from '../../../src/index.ts'
@@ -19,7 +19,7 @@ import {
 import { drawNetworkKey } from '../../../src/node/security/network-key.ts'
 import { type Machine, refusing, refusingMembers, withMembers } from './process-interface.ts'
 
-export { isCausedBySignal } from '../../../src/host/system/signal-handling.ts'
+export { isCausedBySignal, isEndBySignal } from '../../../src/host/system/signal-handling.ts'
 
 const ENTRIES: Readonly<Record<string, () => Promise<object>>> = {
   lyre: () => import('../../../src/index.ts'),
@@ -99,7 +99,12 @@ function onMachine(real: typeof Main, machine: Machine, parts: EntryParts): Part
     async startLyre(options = {}) {
       const { process } = parts
       const lyre = machine.createLyre(options, (all) => withVariables(all, process.env, userKey))
-      await startAsProgram(lyre, { listen: listenerOf(lyre), noteSignal }, options, process)
+      await startAsProgram(
+        lyre,
+        { listen: listenerOf(lyre), noteSignal, awaitedBy },
+        options,
+        process,
+      )
       return lyre
     },
     savedNetworkKey() {

@@ -29,7 +29,7 @@ import { unwindingError } from './dead-process-unwinding.ts'
 import { ProcessFiles } from './fs/process-files.ts'
 import type { ProjectFiles } from './fs/project-files.ts'
 import { adviceForProject } from './installed-app.ts'
-import { isCausedBySignal } from './lyre-entry-points.ts'
+import { isCausedBySignal, isEndBySignal } from './lyre-entry-points.ts'
 import { noteRefusal } from './missing-mocks.ts'
 import { Modules } from './modules.ts'
 import { simulateNavigator } from './navigator.ts'
@@ -240,16 +240,20 @@ export class ProgramProcess implements Machine {
     }
     const code = readCode()
     const error = this.#exitError(code)
-    if (code === 0 || this.#restartsOn(code)) this.#endWith(error)
+    if (this.#isOrderly(code) || this.#restartsOn(code)) this.#endWith(error)
     else this.executionContext.fail(error)
     throw error
   }
 
+  #isOrderly(code: number): boolean {
+    return code === 0 || isEndBySignal(this.#modules?.process ?? this, code)
+  }
+
   planExit(code: number): void {
     this.checkAlive()
-    const error = code === 0 ? undefined : this.#exitError(code)
+    const error = this.#isOrderly(code) ? undefined : this.#exitError(code)
     this.#plannedExit = error
-    if (code === 0) return
+    if (error === undefined) return
     // Restart the program if it runs no node, and either its node failed to start or the exit code
     // is in `restartOn`.
     const check = (): void => {
@@ -399,6 +403,10 @@ export class ProgramProcess implements Machine {
     return this.#settings.options.restartOn?.includes(code) === true
   }
 
+  get #isSearching(): boolean {
+    return this.nodes.some(({ state, endpoint }) => state === 'starting' && endpoint !== undefined)
+  }
+
   get #isBusy(): boolean {
     return this.nodes.length > 0 || this.#hasTimer || this.#hasSockets
   }
@@ -423,14 +431,14 @@ export class ProgramProcess implements Machine {
   }
 
   /**
-   * Waits LOAD_MS for the top level. Waits again after a pause or during disk I/O, so that checks
-   * do not see a half-loaded program.
+   * Waits LOAD_MS for the top level. Waits again after a pause, during disk I/O and during the
+   * search of start(), so that checks do not see a half-loaded program.
    */
   #awaitLoad(): void {
     const { clock } = this.executionContext
     const lateAt = clock.now() + LOAD_MS + LATE_MS
     clock.schedule(LOAD_MS, () => {
-      if (clock.now() > lateAt || this.files.isBusy) return this.#awaitLoad()
+      if (clock.now() > lateAt || this.files.isBusy || this.#isSearching) return this.#awaitLoad()
       this.#show()
       this.#settings.progress.lasted()
       this.#checkBusy()

@@ -1,10 +1,11 @@
 // One TCP connection of node:net, as the kernel and libuv handle it: it turns the events of the
 // simulated network into steps of the program, with the error codes of Linux.
 
+import { CLOSED_BY_PEER } from '../../../src/host/close-reasons.ts'
 import type { SimulatedMachine } from '../../world/network.ts'
 import type { Random } from '../../world/random.ts'
 import type { EndHandlers } from '../../world/tcp-chunks.ts'
-import { CLOSED_BY_PEER, type TcpSocket } from '../../world/tcp-connections.ts'
+import type { TcpSocket } from '../../world/tcp-connections.ts'
 import { SEGMENT_BYTES } from '../../world/wifi/tcp.ts'
 import type { ExecutionContext } from '../execution-context.ts'
 import type { SystemCode } from './errors.ts'

@@ -1,6 +1,7 @@
 // The messages between an updater and `lyre output` or `lyre restart`. Spec: programs.md.
 
 import { fieldsOf, isCount } from '../../../protocol/base/json-fields.ts'
+import { BRIDGED_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Peer } from '../../index.ts'
 import { isTab } from '../../visitors/visitor-headers.ts'
 
@@ -9,7 +10,6 @@ export const LINE_COUNT_MAX = 1_000_000
 
 const REQUEST_BYTES_MAX = 4_096
 const REPLY_BYTES_MAX = 1_048_576
-const BRIDGED_HEADER = 'lyre-bridged'
 
 /** Which lines of a program to read. */
 export interface Range {

@@ -6,7 +6,6 @@ import type { DeviceListing } from '../../libraries/devices/index.ts'
 import { devices } from '../../libraries/devices/index.ts'
 import type { Installation } from '../../libraries/files/index.ts'
 import { findOffers } from '../../libraries/files/index.ts'
-import { ownSenderOf } from '../../node/own-sender.ts'
 import { merge } from '../../project/installed-settings.ts'
 import { describeMissing } from '../../visitors/incomplete-results.ts'
 import { isNameless } from '../../visitors/visitor-headers.ts'
@@ -101,7 +100,7 @@ export async function lookAtGroup(
   { app, group }: Pick<Newcomer, 'app' | 'group'>,
   timeoutMs: number,
 ): Promise<SeenGroup> {
-  ownSenderOf(lyre).join(group)
+  lyre.join(group)
   const found = await findOffers(lyre, { signal, timeoutMs })
   const offers = found.items.filter((offer) => offer.group === group && offer.name === app)
   return {

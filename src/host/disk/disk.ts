@@ -1,6 +1,5 @@
 // The disk that programs use, made from the calls of a file system.
 
-import { confirmFrame, holdFrames } from '../../../protocol/base/frame-ownership.ts'
 import { isOn } from '../../base/boolean-settings.ts'
 import { bulkWritersOf } from '../../base/bulk-writer.ts'
 import { bytesOf, closeAfter, codeOf, forEachAtOnce, isMissing } from '../../base/disk-helpers.ts'
@@ -113,11 +112,9 @@ function writer(
     warnOfIgnored(call, given)
     const options = typeof given === 'string' ? {} : (given ?? {})
 
-    holdFrames([bytes], 1)
     const file = await descriptorOf(fs, path, options.flag ?? flags, options)
     try {
       await writeWhole(fs, file, bytes, null)
-      confirmFrame(bytes)
       if (isOn(options.flush)) await new OpenFile(fs, path, file).sync()
     } finally {
       await fs.request('close', file)

@@ -1,6 +1,5 @@
 // An open file of a disk.
 
-import { confirmFrame, holdFrames } from '../../../protocol/base/frame-ownership.ts'
 import { isOn } from '../../base/boolean-settings.ts'
 import { bytesOf, codeOf } from '../../base/disk-helpers.ts'
 import { SerialQueue } from '../../base/serial-queue.ts'
@@ -40,9 +39,7 @@ export class OpenFile implements DiskFile {
     const part = partOf(bytesOf(buffer), offset, length)
     const at = checkPosition(position)
 
-    holdFrames([part], 1)
     const bytesRead = await this.#enqueue((file) => this.#fill(file, part, at))
-    confirmFrame(part)
     return { bytesRead, buffer }
   }
 
@@ -68,9 +65,7 @@ export class OpenFile implements DiskFile {
     const at = checkPosition((isString ? offset : position) ?? null)
     const bytesWritten = bytes.length
 
-    holdFrames([bytes], 1)
     await this.#enqueue((file) => writeWhole(this.#fs, file, bytes, at))
-    confirmFrame(bytes)
     return { bytesWritten }
   }
 

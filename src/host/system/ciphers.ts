@@ -4,6 +4,7 @@ import type { JsonWebKey, KeyObject } from 'node:crypto'
 import type { Cipher, Ciphers, KeyPair } from '../host.ts'
 import { nodeCrypto } from './lazy-crypto.ts'
 import { signatures } from './signatures.ts'
+import { noteReceiveBuffer } from './young-collection.ts'
 
 const RECORD = 'chacha20-poly1305'
 const TAG_BYTES = 16
@@ -53,6 +54,7 @@ const record: Cipher = {
   open(sealed, nonce, key) {
     const size = sealed.length - TAG_BYTES
     if (size < 0) return undefined
+    noteReceiveBuffer(size)
     const decipher = nodeCrypto().createDecipheriv(RECORD, key, nonce, OPTIONS)
     decipher.setAuthTag(sealed.subarray(size))
     const { buffer, byteOffset } = decipher.update(sealed.subarray(0, size))

@@ -5,6 +5,7 @@ import { channel, hasSubscribers } from 'node:diagnostics_channel'
 import type { CompleteHost } from '../host.ts'
 import { interfaces, resolve } from './addresses.ts'
 import { allocate } from './allocate.ts'
+import { createAsyncStore } from './async-store.ts'
 import { loadCiphers } from './ciphers.ts'
 import { systemClock } from './clock.ts'
 import { systemDatagrams } from './datagrams.ts'
@@ -32,6 +33,7 @@ export const systemHost: CompleteHost = {
   random: (count) => randomFillSync(new Uint8Array(count)),
   prove: (key, data) => new Uint8Array(createHmac('sha256', key).update(data).digest()),
   ciphers: loadCiphers,
+  createAsyncStore,
   watchEnd,
   ...(heartbeatFolder && { startHeartbeat: startHeartbeat.bind(undefined, heartbeatFolder) }),
   surface(error) {

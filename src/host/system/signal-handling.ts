@@ -1,6 +1,7 @@
 // Runs a node as the main part of a process: signals stop the node, and its warnings go to standard
 // error.
 
+import { listNames, sanitize } from '../../base/wording.ts'
 import { LyreError } from '../../errors.ts'
 
 /** What a process needs of its node. */
@@ -18,18 +19,39 @@ interface NodeInsides {
   listen(type: 'start' | 'stop' | 'late-work', listener: () => void): unknown
   /** Tells a node that its next stop follows a signal. */
   noteSignal(node: ProgramNode): void
+  /** What the running stop of a node waits for, such as the names of peers. */
+  awaitedBy(node: ProgramNode): string[]
   /** Whether the node has printed a warning itself, as it does at an exit. */
   isPrinted?(warning: object): boolean
 }
 
-type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCount'>
+type ProgramProcess = Pick<
+  NodeJS.Process,
+  | 'on'
+  | 'off'
+  | 'exit'
+  | 'exitCode'
+  | 'kill'
+  | 'pid'
+  | 'platform'
+  | 'listenerCount'
+  | 'removeAllListeners'
+>
 
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
-type Signal = (typeof SIGNALS)[number]
-/** How long a program has for its own work after a signal has stopped its node. */
+const SIGNAL_NUMBERS = { SIGINT: 2, SIGTERM: 15, SIGHUP: 1 } as const
+type Signal = keyof typeof SIGNAL_NUMBERS
+const SIGNALS = Object.keys(SIGNAL_NUMBERS) as Signal[]
+/** As in a shell, a process that a signal has ended has this exit code plus the signal's number. */
+const SIGNALLED = 128
+
+/** How long a program has for its own work after a signal has stopped its nodes. */
 const EXIT_MS = 2_000
+/** The same for a program with a handler of its own, which may have to save its data. */
+const CLEANUP_MS = 10_000
 /** The same under `lyre dev`, for a program without a SIGTERM handler. Each edit waits for it. */
 const DEV_EXIT_MS = 50
+/** A stop that takes longer says what it waits for. */
+const EXPLAIN_MS = 2_000
 /**
  * npm forwards a Ctrl-C that the program also gets directly. So signals within this time count as
  * one.
@@ -44,10 +66,11 @@ const REPEAT_MS = 1_000
  */
 export async function startAsProgram(
   node: ProgramNode,
-  { listen, noteSignal, isPrinted }: NodeInsides,
+  insides: NodeInsides,
   { handleSignals = true }: { readonly handleSignals?: boolean | undefined },
   own: ProgramProcess = process,
 ): Promise<void> {
+  const { listen, isPrinted } = insides
   node.on('warning', (warning) => {
     // Replace control characters, because peers choose parts of the text and must not control the
     // terminal.
@@ -56,110 +79,179 @@ export async function startAsProgram(
   })
   if (!handleSignals) return await node.start()
 
-  let isListening = false
-  const unlisten = () => {
-    if (isListening) countNodes(own, -1)
-    isListening = false
-    for (const signal of SIGNALS) own.off(signal, stop)
-  }
+  const signals = signalsOf.get(own) ?? new ProcessSignals(own)
+  signalsOf.set(own, signals)
+  const add = (): void => signals.add(node, insides)
+  listen('start', add)
+  listen('stop', () => signals.delete(node))
+  listen('late-work', () => signals.reportCutOff())
+  add()
 
-  let stopped: Promise<void> | undefined
-  /** The signal that the program handles too, until Lyre has said that it cuts that off. */
-  let contested: Signal | undefined
-  const tell = (): void => {
-    if (contested) console.error(describeCutOff(node.name, contested))
-    contested = undefined
-  }
-  const exit = (): void => {
-    tell()
-    own.exit()
-  }
-
-  // A handler from once() that comes before ours is already gone when ours runs.
-  const handled = SIGNALS.filter((signal) => isHandled(own, signal))
-  const hasHandler = (signal: Signal): boolean => handled.includes(signal) || isHandled(own, signal)
-
-  const stop = (signal: Signal) => {
-    const isDev = own === process && 'LYRE_DEV_NETWORK' in process.env
-    const exitMs = isDev && !hasHandler('SIGTERM') ? DEV_EXIT_MS : EXIT_MS
-    contested = hasHandler(signal) ? signal : undefined
-    // A program handles SIGHUP to go on.
-    if (signal === 'SIGHUP') tell()
-
-    // Without a handler, the next signal ends the process at once, also if a disk hangs.
-    setTimeout(unlisten, REPEAT_MS).unref()
-    endQuietly(own)
-    noteSignal(node)
-    // The timer fires only if something else keeps the process alive, such as an interval of the
-    // program.
-    stopped = node.stop().finally(() => setTimeout(exit, exitMs).unref())
-  }
-
-  const listenToSignals = () => {
-    // Do not replace the handlers, because Node.js drops a signal that is waiting for the removed
-    // ones.
-    if (isListening) return
-    isListening = true
-    countNodes(own, 1)
-    for (const signal of SIGNALS) own.on(signal, stop)
-  }
-
-  listen('start', listenToSignals)
-  listen('stop', unlisten)
-  listen('late-work', tell)
-  listenToSignals()
-
+  // A handler of the program may start a node after the signal.
+  const wasSignalled = signals.isSignalled
+  const isInterrupted = (): boolean => signals.isSignalled && !wasSignalled
   try {
     await node.start()
   } catch (error) {
-    unlisten()
-    if (stopped === undefined) throw error
+    signals.delete(node)
+    if (!isInterrupted()) throw error
   }
-  if (stopped !== undefined) await stopped.then(exit)
+  // The program must not go on with a stopped node. The signal ends its process.
+  if (isInterrupted()) await new Promise(() => {})
 }
-
-function describeCutOff(name: string, signal: Signal): string {
-  return `${name}: Lyre stops the node and ends the process after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
-}
-
-/** Whether the program has a handler of its own. */
-function isHandled(own: ProgramProcess, signal: Signal): boolean {
-  return own.listenerCount(signal) > countNodes(own, 0)
-}
-
-/** For each process, how many nodes listen to its signals. */
-const nodeCounts = new WeakMap<object, number>()
-
-/** @returns the new count. */
-function countNodes(own: object, step: number): number {
-  const count = (nodeCounts.get(own) ?? 0) + step
-  nodeCounts.set(own, count)
-  return count
-}
-
-/** The processes that have got a signal. */
-const ending = new WeakSet<object>()
 
 /**
  * Whether an uncaught error was only caused by a signal, which stopped the node while the program
  * was still using it.
  */
 export function isCausedBySignal(own: object, error: unknown): boolean {
-  return ending.has(own) && error instanceof LyreError
+  return signalsOf.get(own)?.isSignalled === true && error instanceof LyreError
 }
 
-/**
- * Makes the process exit with code 0 after a signal, unless the program has its own handlers or an
- * unrelated error occurs.
- */
-function endQuietly(own: ProgramProcess): void {
-  if (ending.has(own)) return
-  ending.add(own)
-  own.on('uncaughtException', (error) => {
-    if (isCausedBySignal(own, error) || own.listenerCount('uncaughtException') > 1) return
-    console.error(error)
-    own.exit(1)
-  })
-  // Node.js would exit with 13 if the top level still awaits something.
-  own.on('beforeExit', () => own.listenerCount('beforeExit') === 1 && own.exit())
+/** Whether a process has this exit code only because a signal has stopped its nodes. */
+export function isEndBySignal(own: object, exitCode: number): boolean {
+  return signalsOf.get(own)?.exitCode === exitCode
+}
+
+const signalsOf = new WeakMap<object, ProcessSignals>()
+
+/** The signals of one process, which ends when all of its nodes have stopped. */
+class ProcessSignals {
+  isSignalled = false
+  /** Set once Lyre has chosen the exit code. */
+  exitCode: number | undefined
+  readonly #own: ProgramProcess
+  readonly #nodes = new Map<ProgramNode, NodeInsides>()
+  readonly #listener = (signal: Signal): void => this.#handle(signal)
+  #isListening = false
+  /** A handler from once() that comes before ours is already gone when ours runs. */
+  #handledBefore: readonly Signal[] = []
+  #signal: Signal = 'SIGTERM'
+  #isRepeat = false
+  /** The message about a handler of the program that Lyre cuts off, until it is printed. */
+  #cutOff: string | undefined
+
+  constructor(own: ProgramProcess) {
+    this.#own = own
+  }
+
+  add(node: ProgramNode, insides: NodeInsides): void {
+    this.#nodes.set(node, insides)
+    // Do not replace the handlers, because Node.js drops a signal that is waiting for the removed
+    // ones.
+    if (this.#isListening) return
+    this.#handledBefore = SIGNALS.filter((signal) => this.#own.listenerCount(signal) > 0)
+    this.#isListening = true
+    for (const signal of SIGNALS) this.#own.on(signal, this.#listener)
+  }
+
+  delete(node: ProgramNode): void {
+    // After a signal, the stop goes on beyond its event.
+    if (this.isSignalled) return
+    this.#nodes.delete(node)
+    if (this.#nodes.size > 0) return
+    this.#isListening = false
+    for (const signal of SIGNALS) this.#own.off(signal, this.#listener)
+  }
+
+  reportCutOff(): void {
+    if (this.#cutOff !== undefined) console.error(this.#cutOff)
+    this.#cutOff = undefined
+  }
+
+  #exit(): void {
+    this.reportCutOff()
+    this.#planEndBySignal()
+    this.#own.exit()
+  }
+
+  #hasHandler(signal: Signal): boolean {
+    return this.#handledBefore.includes(signal) || this.#own.listenerCount(signal) > 1
+  }
+
+  #handle(signal: Signal): void {
+    if (!this.isSignalled) this.#stop(signal)
+    else if (!this.#isRepeat) this.#exit()
+  }
+
+  #stop(signal: Signal): void {
+    const own = this.#own
+    const nodes = [...this.#nodes]
+    const name = nodes[0]?.[0].name ?? 'lyre'
+    const hasHandler = this.#hasHandler(signal)
+    const isDev = own === process && 'LYRE_DEV_NETWORK' in process.env
+    const usualMs = isDev && !this.#hasHandler('SIGTERM') ? DEV_EXIT_MS : EXIT_MS
+    this.isSignalled = true
+    this.#signal = signal
+    this.#cutOff = hasHandler ? describeCutOff(name, signal) : undefined
+    // A program handles SIGHUP to go on.
+    if (signal === 'SIGHUP') this.reportCutOff()
+
+    this.#isRepeat = true
+    setTimeout(() => this.#awaitSecondSignal(), REPEAT_MS).unref()
+    this.#endQuietly()
+
+    const explanation = setTimeout(() => this.#explainWait(), EXPLAIN_MS).unref()
+    const stops = nodes.map(([node, { noteSignal }]) => {
+      noteSignal(node)
+      return node.stop()
+    })
+    void Promise.allSettled(stops).then(() => {
+      clearTimeout(explanation)
+      // This timer fires only if something else keeps the process alive, such as an interval of the
+      // program.
+      setTimeout(() => this.#exit(), hasHandler ? CLEANUP_MS : usualMs).unref()
+    })
+  }
+
+  /** Without any handler, the next signal ends the process at once, also if a disk hangs. */
+  #awaitSecondSignal(): void {
+    this.#isRepeat = false
+    for (const signal of SIGNALS) {
+      if (this.#own.listenerCount(signal) === 1) this.#own.off(signal, this.#listener)
+    }
+  }
+
+  #explainWait(): void {
+    for (const [node, { awaitedBy }] of this.#nodes) {
+      const awaited = listNames(awaitedBy(node))
+      const line = `${node.name}: the stop waits for ${awaited}. A second signal ends the process at once`
+      if (awaited !== '') console.error(sanitize(line))
+    }
+  }
+
+  /** Errors that the stop causes in the program are not reported, but any other one is. */
+  #endQuietly(): void {
+    const own = this.#own
+    own.on('uncaughtException', (error) => {
+      if (isCausedBySignal(own, error) || own.listenerCount('uncaughtException') > 1) return
+      console.error(error)
+      own.exit(1)
+    })
+    own.on('beforeExit', () => {
+      this.#planEndBySignal()
+      // Node.js would exit with 13 if the top level still awaits something.
+      if (own.listenerCount('beforeExit') === 1) own.exit()
+    })
+  }
+
+  /** An interrupted job must not look like a finished one, unless the program has chosen a code. */
+  #planEndBySignal(): void {
+    const own = this.#own
+    if (own.exitCode !== undefined) return
+    this.exitCode = SIGNALLED + SIGNAL_NUMBERS[this.#signal]
+    own.exitCode = this.exitCode
+
+    // The code remains where the signal is ignored, as for process 1. Windows has no such end.
+    if (own.platform === 'win32') return
+    own.on('exit', () => {
+      if (own.exitCode !== this.exitCode) return
+      own.removeAllListeners(this.#signal)
+      own.kill(own.pid, this.#signal)
+    })
+  }
+}
+
+function describeCutOff(name: string, signal: Signal): string {
+  return `${name}: Lyre stops the node and ends the process after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
 }

@@ -4,6 +4,7 @@
 import { once } from 'node:events'
 import { createServer, isIP, Socket, type SocketConstructorOpts } from 'node:net'
 import { NetworkError } from '../../errors.ts'
+import { CLOSED_BY_PEER } from '../close-reasons.ts'
 import type { Stream, StreamHandlers, Streams } from '../host.ts'
 import { beginRead, endRead } from './write-coalescing.ts'
 
@@ -124,7 +125,7 @@ export class SystemStream implements Stream {
         break
       case 'close':
         this.#handlers?.close(
-          this.#failure?.message ?? 'closed by the peer',
+          this.#failure?.message ?? CLOSED_BY_PEER,
           this.#failure?.code === 'ECONNREFUSED',
         )
         break

@@ -298,6 +298,7 @@ export async function openRecoveryAt(
       ...options.node,
       networkKey: keyOfDevice(networkKey, device),
       deviceKey: undefined,
+      isInternal: true,
     })
     try {
       await lyre.start({ signal })

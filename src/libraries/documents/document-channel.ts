@@ -14,9 +14,7 @@ import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import {
   awaitAnswers,
-  type CallSite,
   type Channel,
-  captureSite,
   type DeliveryLimits,
   type Lyre,
   perNode,
@@ -89,7 +87,6 @@ export class DocumentChannel {
   readonly #channel: Channel
   readonly #traffic = new Map<Uuid, Traffic>()
   readonly #slowPeers: SlowPeers
-  readonly #site: CallSite
   #hasMetPeer: boolean
   /** Undefined after close(). */
   #handlers: DocumentChannelHandlers | undefined
@@ -132,7 +129,6 @@ export class DocumentChannel {
     })
     channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
-    this.#site = captureSite()
     const leave = lyre.joinStop({
       flush: ({ signal, timeoutMs }, report) => this.#flush(signal, timeoutMs, report),
       exit: ({ unsent }) => unsent.push(...this.#unsentAtExit()),
@@ -242,7 +238,7 @@ export class DocumentChannel {
     const peers = met.missing.map((peer) => peer.name).filter((other) => other !== lyre.name)
     if (peers.length > 0) return [this.#describe({ peers, endsWithNode: false })]
     if (met.isComplete || this.#hasMetPeer) return []
-    return [this.#describe({ reason: 'searching', endsWithNode: true })]
+    return [this.#describe({ endsWithNode: true })]
   }
 
   #unsentAtExit(): Unsent[] {
@@ -253,8 +249,8 @@ export class DocumentChannel {
     return isEarly || isQueued ? [this.#describe({ endsWithNode: !isQueued })] : []
   }
 
-  #describe(why: Omit<Unsent, 'what' | 'site'>): Unsent {
-    return { what: `the document ${this.#channel.name}`, site: this.#site, ...why }
+  #describe(why: Omit<Unsent, 'what'>): Unsent {
+    return { what: `the document ${this.#channel.name}`, ...why }
   }
 
   #write(uuid: Uuid, traffic: Traffic): void {

@@ -11,7 +11,6 @@ import {
   captureSite,
   checkObject,
   type EndWarning,
-  isOwnCall,
   noteDone,
   noteHandlerFailure,
   noteOffer,
@@ -109,7 +108,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     base.reports.isPinned = () => base.store.isPinned
     base.reports.describeFull = () => this.#backlogWatch.describeFull()
     scope.joinStop({
-      finishHandlers: () => this.#finishReading(),
+      finishReading: () => this.#finishReading(),
       exit: ({ usageWarnings: mistakes }) => mistakes.push(...this.#unfetched()),
     })
     // Ignore a failure here, because close() or the node's stop hook reports it.
@@ -366,7 +365,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
 
   #unfetched(): EndWarning[] {
     const site = this.#firstAppendSite
-    if (site === undefined || isOwnCall(site) || !this.#confirmations.isUnfetched()) return []
+    if (site === undefined || !this.#confirmations.isUnfetched()) return []
     const advice = `the feed ${this.name} closes, and no reader or keeper has fetched an entry of this run. They can do so only while it is open: await feed.fetched() before you stop`
     return [{ code: 'feed-unfetched', advice, site }]
   }

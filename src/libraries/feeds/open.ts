@@ -42,7 +42,7 @@ export async function openFeedWith<Value, Input>(
     do await lyre.start()
     while (lyre.state === 'starting')
 
-    const scope = new Scope(lyre)
+    const scope = Scope.ofStore(lyre)
     names.set(name, scope)
     const opening = open(scope, name, settings, calls, release)
     // Make stop() wait for the opening, or the store would stay open after the state folder is

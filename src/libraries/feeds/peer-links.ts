@@ -4,7 +4,6 @@
 
 import { cut, type Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import { giveUpFrame, ownFrame } from '../../../protocol/base/frame-ownership.ts'
 import { freeBatches, freeEncoded } from '../../../protocol/feeds/batch-buffers.ts'
 import {
   decodeFeedMessage,
@@ -209,10 +208,7 @@ export class Links {
       parts.length > WAITING_PARTS_MAX ||
       (!this.#slowPeers.mustWait(uuid) && parts.length > 0)
     ) {
-      const part = parts.shift() as Uint8Array
-      ownFrame(part)
-      this.#channel.send(uuid, part)
-      giveUpFrame(part)
+      this.#channel.send(uuid, parts.shift() as Uint8Array)
     }
   }
 

@@ -4,7 +4,6 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import { giveUpFrame } from '../../../protocol/base/frame-ownership.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import {
   decodeFilesMessage,
@@ -31,7 +30,6 @@ import {
   knownValues,
   type Lyre,
   onAbort,
-  ownSenderOf,
   perNode,
   Scope,
   SerialQueue,
@@ -227,7 +225,7 @@ export class FilesHub {
   join(group: string): void {
     if (pairOf(group) !== undefined) return
     checkGroup(group)
-    if (!this.lyre.ownGroups().includes(group)) ownSenderOf(this.lyre).join(group)
+    if (!this.lyre.ownGroups().includes(group)) this.lyre.join(group)
   }
 
   /**
@@ -563,10 +561,6 @@ export class FilesHub {
       throw error
     }
     for (const message of messages) this.#handleMessage(uuid, message, bundled !== undefined)
-
-    // Transfers copy a part into its piece at once.
-    const [first] = messages
-    if (first?.type === 'part') giveUpFrame(first.content)
   }
 
   #handleMessage(uuid: Uuid, message: FilesMessage, isBundled: boolean): void {

@@ -14,8 +14,8 @@ import {
   perNode,
   type ResettableTimer,
   type Scope,
+  workContextOf,
 } from '../kit.ts'
-import { ForgottenLoops } from './forgotten-loops.ts'
 import type { Role, RoleContender } from './role.ts'
 import type { Leadership, Lease } from './types.ts'
 
@@ -173,11 +173,18 @@ export class Campaign implements RoleContender {
 
     this.#activeTerm = activeTerm
     this.termCount++
-    const forgottenLoops = new ForgottenLoops(this.#scope.lyre)
+    const loops = new Set<Promise<void>>()
+    const adopt = (loop: Promise<void>): void => {
+      loops.add(loop)
+      void loop.then(() => loops.delete(loop))
+    }
+    const owner = { signal, mayRun: isLeader, adopt }
+
     try {
-      const result = await work(leadership)
+      const result = await workContextOf(this.#scope.lyre).runOwned(owner, () => work(leadership))
+      // Iterating over the live set also covers the loops that begin meanwhile.
+      for (const loop of loops) await loop
       if (isCutShort()) return undefined
-      forgottenLoops.handleEnd(this.#role.name)
       return { result }
     } catch (error) {
       if (!isCutShort()) throw error
@@ -189,8 +196,12 @@ export class Campaign implements RoleContender {
       }
       return undefined
     } finally {
-      forgottenLoops.close()
       if (!isLeader()) this.#lose(activeTerm)
+      if (loops.size > 0) {
+        // The work has failed. The node leads until the last rounds of its loops have ended.
+        activeTerm.ending.abort(this.#reason('has ended'))
+        await Promise.all(loops)
+      }
       this.#overdueTimer.clear()
       this.#scope.settle('work-failed', 'overdue')
       this.#activeTerm = undefined

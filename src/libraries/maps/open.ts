@@ -48,7 +48,7 @@ export async function openMapWith(
     throw new UsageError(`the map ${name} is open on this node: share it, or close() it first`)
   }
 
-  const scope = new Scope(lyre)
+  const scope = Scope.ofStore(lyre)
   scopes.set(name, scope)
   const forget = () => scopes.get(name) === scope && scopes.delete(name)
   scope.own(() => void scope.undone().then(forget))

@@ -6,7 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
 import type { Change, Excess } from '../../../protocol/maps/pending-writes.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
-import { type CallSite, captureSite, type Exit, noteDone, UsageError } from '../kit.ts'
+import { type Exit, noteDone, UsageError } from '../kit.ts'
 import type { MapConfirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { MapError } from './errors.ts'
@@ -42,7 +42,6 @@ export class Writes {
   /** How many calls of write() have not ended. */
   #openCount = 0
   /** The line of the first one. */
-  #site: CallSite | undefined
 
   constructor(context: MapContext, parts: WriteParts) {
     const { file, driver, replica } = parts
@@ -61,7 +60,6 @@ export class Writes {
    * @param contentOf called after the entries of all earlier writes were created.
    */
   async write(key: string, contentOf: () => Content): Promise<void> {
-    this.#site ??= captureSite()
     this.#openCount++
     try {
       await this.#batches.add(() => this.#createPending(key, contentOf))
@@ -73,9 +71,9 @@ export class Writes {
   }
 
   handleExit({ unsent }: Exit): void {
-    if (this.#site === undefined || this.#openCount === 0) return
+    if (this.#openCount === 0) return
     const what = `an entry of the map ${this.#context.name}`
-    unsent.push({ what, endsWithNode: false, site: this.#site })
+    unsent.push({ what, endsWithNode: false })
   }
 
   handleConflict(lost: Entry): void {

@@ -2,7 +2,7 @@
 
 import { cut } from '../../../protocol/base/bytes.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
-import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
+import { BRIDGED_HEADER } from '../../../protocol/zre/zre.ts'
 import {
   captureSite,
   checkNode,

@@ -5,8 +5,8 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { HINT_PREFIX, isUnnamed } from '../../../protocol/mqtt/mqtt.ts'
-import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import type { ValueChange } from '../../../protocol/values/peer-values.ts'
+import { BRIDGED_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Scope, wantUnseen } from '../kit.ts'
 import type { SiteNodes } from './site-nodes.ts'
 

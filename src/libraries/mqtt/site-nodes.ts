@@ -20,10 +20,9 @@ import {
   valueOfProblems,
 } from '../../../protocol/mqtt/problems-value.ts'
 import type { Sleeper } from '../../../protocol/mqtt/sleeping-nodes.ts'
-import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { NodeStatus } from '../../../protocol/status/status.ts'
-import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import { BRIDGED_HEADER, ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Lyre, Scope, ValueEvent } from '../kit.ts'
 import { type Server, watchDescriptions, watchServers } from '../services/index.ts'
 import { KeptValues, type Setter } from './kept-values.ts'

@@ -20,6 +20,7 @@ import {
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import {
   type Channel,
+  heldEventsOf,
   type Lyre,
   listsOf,
   type MetricSource,
@@ -28,6 +29,7 @@ import {
   Scope,
   type SendQueues,
   type SlowPeers,
+  settingsOf,
 } from '../kit.ts'
 import { Announcements, type Server } from './announcements.ts'
 import { AnswerPacer } from './answer-pacer.ts'
@@ -78,6 +80,7 @@ export class Hub {
   readonly #pacer: AnswerPacer
   readonly #announcements: Announcements
   readonly #queues: SendQueues
+  readonly #heldEvents: ReturnType<typeof heldEventsOf>
   /** The peers whose send queues are congested. Calls to them are held back. */
   readonly #slowPeers: SlowPeers
   readonly #timer: ResettableTimer
@@ -98,6 +101,7 @@ export class Hub {
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = scope.channel(CALLS_CHANNEL)
     this.#queues = this.#channel.takeTurns()
+    this.#heldEvents = heldEventsOf(lyre)
     this.#slowPeers = scope.slowPeers(this.#channel, () => this.#sendWaiting())
     this.#pacer = new AnswerPacer(this.#channel, clock)
 
@@ -111,7 +115,11 @@ export class Hub {
     })
 
     this.#caller = new Caller(
-      { uuid: lyre.uuid, firstId: clock.wall() * IDS_PER_MS },
+      {
+        uuid: lyre.uuid,
+        firstId: clock.wall() * IDS_PER_MS,
+        isZeroCopy: settingsOf(lyre).zeroCopy,
+      },
       {
         send: (uuid, content, call) =>
           (call !== undefined && this.#holdsBack(uuid, call)) || this.#send(uuid, content, call),
@@ -165,16 +173,27 @@ export class Hub {
     })
 
     this.lastCalls = new LastCalls(lyre, this.#caller)
+    this.#joinStop(scope)
+  }
+
+  /** Lets running calls finish, and last calls leave, when the node stops. */
+  #joinStop(scope: Scope): void {
     scope.joinStop({
-      finishHandlers: () => this.#finishing.handleStopCall(this.runner.currentCall()),
+      handleStopCall: () => this.#finishing.handleStopCall(this.runner.currentCall()),
       finishRequests: () => {
         const peers = this.#channel.peers().map(({ uuid }) => uuid)
         return this.#finishing.wait(this.#callee.beginStop(peers))
       },
-      deliver: (limits, report) => this.lastCalls.deliver(limits, report),
+      hurryRequests: () => {
+        for (const call of this.#finishing.running()) this.runner.hurry(call)
+      },
+      deliver: (limits, report) => {
+        for (const uuid of this.#finishing.takeCallers()) this.#queues.trackResult(uuid)
+        return this.lastCalls.deliver(limits, report)
+      },
       exit: (exit) => this.lastCalls.exit(exit),
     })
-    scope.on(lyre, 'stop', () => {
+    scope.on(this.lyre, 'stop', () => {
       this.#caller.handleStop()
       this.#callee.handleStop()
       this.#timer.clear()
@@ -305,6 +324,8 @@ export class Hub {
     switch (message.type) {
       case 'call':
         if (this.#refuses(peer, message)) return
+        // The program has to see the `enter` of a caller before its handler runs.
+        this.#heldEvents.releasePeer(uuid)
         this.#callee.handleMessage(uuid, message, memoryBytes, this.lyre.clock.now())
         this.#startSoon()
         return

@@ -2,7 +2,6 @@
 // Spec: calls.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { shareAllFrames } from '../../../protocol/base/frame-ownership.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import { beginAttempt, type CallSite, Scope } from '../kit.ts'
@@ -89,8 +88,6 @@ export class CallToAll implements OpenCallToAll {
   }
 
   #beginSearch(): void {
-    // The arguments are encoded only when a server turns up, and may contain any received frame.
-    shareAllFrames()
     const { lyre } = this.#hub
     const { findMs, timeoutMs, signal } = this.#target
     const scope = Scope.overRestarts(lyre, signal)

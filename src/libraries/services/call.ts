@@ -2,7 +2,6 @@
 // into errors.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { sampleOf } from '../../../protocol/base/frame-samples.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { CallFailure, CallReceiver, OutgoingCall } from '../../../protocol/services/caller.ts'
@@ -19,7 +18,6 @@ import {
   listen,
   onAbort,
   UsageError,
-  usageWarningsOf,
 } from '../kit.ts'
 import type { AnswerSink } from './answer.ts'
 import type { Hub } from './call-hub.ts'
@@ -48,7 +46,6 @@ export class Call implements CallReceiver {
   readonly #attempt: Attempt | undefined
   #call: OutgoingCall | undefined
   /** The checksum of the binary arguments, until the first answer. */
-  #sample: number | undefined
   /** The peer that answers. */
   #peer: Peer | undefined
   #isOver = false
@@ -114,7 +111,6 @@ export class Call implements CallReceiver {
   handleAnswer(message: CalleeMessage, uuid: Uuid): void {
     this.isAnswered = true
     this.#peer ??= this.#hub.peer(uuid)
-    if (this.#sample !== undefined) this.#checkArguments()
     switch (message.type) {
       case 'result':
         this.#accept(message.value, (value) => this.#end('ok') && this.#sink.resolve(value))
@@ -151,24 +147,12 @@ export class Call implements CallReceiver {
   #send(args: readonly unknown[], isHeld: boolean): void {
     try {
       const call = this.#hub.call(this.#target, { args, receiver: this, isHeld })
-      if (call.content.length > 1) this.#sample = sampleOf(call.content)
       if (this.#isOver) this.#hub.cancel(call)
       else this.#call = call
     } catch (cause) {
       const text = whyNotSent('arguments', this.#target, cause) + adviceOnSignal(args)
       this.#fail(new UsageError(text, { cause }))
     }
-  }
-
-  /** A call may wait for a server or be sent again, so its buffers are in use until its answer. */
-  #checkArguments(): void {
-    const isChanged = this.#call !== undefined && sampleOf(this.#call.content) !== this.#sample
-    this.#sample = undefined
-    if (!isChanged) return
-
-    const { service, method } = this.#target
-    const text = `a buffer was changed before the call of ${service}.${method} had ended, so its server may have got the wrong bytes: await the call first, or pass a copy, such as Buffer.from(bytes)`
-    usageWarningsOf(this.#hub.lyre).warnSoon('buffer-changed', text, this.#site)
   }
 
   /**

@@ -100,7 +100,7 @@ export function use<Methods extends object>(
   }
   if (peer === undefined && 'peer' in options) {
     const text = `the option peer of use() is undefined, so calls of ${service?.name} run on any peer that serves it: pass the name or uuid of the peer, or leave the option out`
-    usageWarningsOf(lyre).warnOfCall('peer-undefined', text, use)
+    usageWarningsOf(lyre).warnSoon('peer-undefined', text)
   }
 
   const remote = createRemote(

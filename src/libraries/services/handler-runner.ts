@@ -54,6 +54,10 @@ class HandlerContext implements CallContext {
 
   static abort(context: HandlerContext): void {
     context.#call = undefined
+    HandlerContext.abortSignal(context)
+  }
+
+  static abortSignal(context: HandlerContext): void {
     context.#isAborted = true
     context.#controller?.abort()
   }
@@ -67,6 +71,8 @@ interface Run {
   readonly beganAt: number
   /** Ends the wait of a stream for its caller. */
   wake: (() => void) | undefined
+  /** Whether a stop has aborted its signal, although its caller still waits. */
+  isHurried: boolean
 }
 
 interface RunnerParts {
@@ -122,6 +128,14 @@ export class Runner {
     this.#lyre.clock.defer(() => this.#order.settle(call, () => this.#finish(run, { type: 'end' })))
   }
 
+  /** The node stops, so the handler should return soon (calls.md 8.3). */
+  hurry(call: IncomingCall): void {
+    const run = this.#runs.get(call)
+    if (run === undefined) return
+    run.isHurried = true
+    HandlerContext.abortSignal(run.context)
+  }
+
   /** The peer that has made a call, also if it has exited since the call began. */
   callerOf(call: IncomingCall): Peer | undefined {
     return this.#lyre.peer(call.uuid) ?? this.#runs.get(call)?.context.peer
@@ -158,6 +172,7 @@ export class Runner {
       context: new HandlerContext(peer, call),
       beganAt,
       wake: undefined,
+      isHurried: false,
     }
     const schema = optionsOf(served.service, call.method).arguments
     try {
@@ -286,7 +301,10 @@ export class Runner {
 
   #fail(run: Run, error: unknown): void {
     const { call, served, context } = run
-    const isCancelled = call.isAborted && (error as Error | undefined)?.name === 'AbortError'
+    const isAbortError = (error as Error | undefined)?.name === 'AbortError'
+    // Without an answer, the caller sees the exit, and can repeat the call at another server.
+    if (run.isHurried && isAbortError && !call.isAborted) this.#callee.drop(call)
+    const isCancelled = call.isAborted && isAbortError
     if (!isCancelled) this.#failures.report(error, served, call.method, context.peer)
     this.#finish(run, { type: 'error', ...describeError(error) })
   }
@@ -300,7 +318,8 @@ export class Runner {
 
   #finish(run: Run, given: Outcome): void {
     const { call } = run
-    if (call.isAborted || !(this.#isCongested(call) || this.#pacer.isOverloaded(call.uuid))) {
+    const mustWait = this.#isCongested(call) || this.#pacer.isOverloaded(call.uuid)
+    if (call.isAborted || run.isHurried || !mustWait) {
       this.#end(run, given)
       return
     }

@@ -6,10 +6,8 @@ import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { Caller, CallRequest } from '../../../protocol/services/caller.ts'
 import { CALLS_CHANNEL } from '../../../protocol/services/calls.ts'
 import {
-  type CallSite,
   type DeliveryLimits,
   type Exit,
-  isOwnCall,
   type Lyre,
   listsOf,
   meetChannel,
@@ -20,7 +18,6 @@ import {
 /** A call of all() that has not ended. */
 export interface OpenCallToAll {
   readonly request: CallRequest
-  readonly site: CallSite
   /** Whether the program has begun to read the replies, or has cancelled the call. */
   readonly isAttended: boolean
   readonly hasServer: boolean
@@ -50,30 +47,29 @@ export class LastCalls {
     // Without a server, even a stop could not deliver a call.
     const mayMeetServers = !listsOf(this.#lyre).isSettled(CALLS_CHANNEL)
 
-    for (const { request, receiver, places, isStream } of this.#caller.openCalls) {
+    for (const { request, places, isStream } of this.#caller.openCalls) {
       if (!isStream) for (const uuid of places) callees.add(uuid)
       const hasServer = this.#caller.servers.of(request.service).length > 0
-      if (places.length === 0 && (hasServer || mayMeetServers) && 'site' in receiver) {
-        const site = receiver.site as CallSite
-        unsent.push({ what: describeCall(request), endsWithNode: !hasServer, site })
+      if (places.length === 0 && (hasServer || mayMeetServers)) {
+        unsent.push({ what: describeCall(request), endsWithNode: !hasServer })
       }
     }
 
-    for (const { request, site, hasServer } of this.toAll) {
+    for (const { request, hasServer } of this.toAll) {
       if (hasServer || !mayMeetServers) continue
-      unsent.push({ what: describeCall(request), endsWithNode: true, site })
+      unsent.push({ what: describeCall(request), endsWithNode: true })
     }
   }
 }
 
 function describeIfLost(call: OpenCallToAll, { missing }: Synced): Unsent[] {
-  const { request, site } = call
-  if (call.isAttended || isOwnCall(site)) return []
+  const { request } = call
+  if (call.isAttended) return []
   const peers = call.unreached(missing)
   if (peers.length === 0 && call.hasServer) return []
 
   const endsWithNode = peers.length === 0
-  return [{ what: describeCall(request), peers, reason: 'replies-unread', endsWithNode, site }]
+  return [{ what: describeCall(request), peers, endsWithNode }]
 }
 
 function describeCall({ service, method }: CallRequest): string {

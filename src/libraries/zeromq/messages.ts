@@ -1,6 +1,5 @@
 // Turns what programs send into frames, and frames into what programs receive.
 
-import { hasOwnedFrames, shareFrame } from '../../../protocol/base/frame-ownership.ts'
 import { isFreed } from '../../../protocol/base/free-buffer.ts'
 import type { Frames } from '../../../protocol/sockets/pipe.ts'
 import { IDENTITY_BYTES_MAX } from '../../../protocol/zmtp/mechanism.ts'
@@ -39,7 +38,6 @@ export function framesOf(message: unknown): Frames {
 
 export function frameOf(part: unknown): Uint8Array {
   const frame = part instanceof Uint8Array ? part : bytesOf(part)
-  if (hasOwnedFrames) shareFrame(frame)
   if (frame.length === 0 && isFreed(frame)) throw new TypeError('Message was freed or transferred')
   return frame
 }

@@ -2,18 +2,27 @@
 // Spec: channels.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { CAN_FREE } from '../../../protocol/base/free-buffer.ts'
 import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/channel-table.ts'
 import { encodeMark, groupOfChannel, isChannelName } from '../../../protocol/channels/channels.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
-import type { CalledMethod } from '../../base/call-site.ts'
 import type { Content } from '../../base/message-content.ts'
 import { UsageError } from '../../errors.ts'
 import type { LyreEvent, ReceivedMessage } from '../reporting/events.ts'
-import type { EarlyShouts } from '../usage-warnings/early-shouts.ts'
 import { Channel, type Withdrawal } from './channel.ts'
 import type { SendQueues } from './slow-peers.ts'
+
+/** The beginning of the names of Lyre's own channels. */
+const LIBRARY_PREFIX = 'lyre/'
+
+/** How a message is sent. */
+export interface SendOptions {
+  /** What the program has passed, if the message is its own. */
+  readonly content: Content | undefined
+  /** The channel, if it belongs to a library. */
+  readonly library: string | undefined
+  readonly signal: Withdrawal | undefined
+}
 
 /** What the channels need of their node. */
 export interface ChannelsNode {
@@ -23,22 +32,15 @@ export interface ChannelsNode {
    * @throws UsageError
    */
   frames(content: Content): Frames
-  whisper(
-    uuid: Uuid,
-    frames: Frames,
-    signal?: Withdrawal,
-    method?: CalledMethod,
-    sender?: string,
-  ): number
-  shout(group: string, frames: Frames, method?: CalledMethod, sender?: string): number
+  /** Sends to the peer `uuid`, or else to `group`. */
+  send(uuid: Uuid | undefined, group: string | undefined, frames: Frames, how: SendOptions): number
+  /** The program of a peer that seemed to be starting runs already (members.md, "The start"). */
+  releaseEvents(uuid: Uuid): void
   sendQueuesOf(sender: string): SendQueues
-  readonly earlyShouts: Pick<EarlyShouts, 'handleHeard' | 'handleUnheard'>
   join(group: string): void
   leave(group: string): void
   peer(uuid: Uuid): Peer | undefined
   members(group: string): Peer[]
-  /** Lets the only receiver of a message free it. */
-  handOver(content: Frames, receiverCount: number): void
   /** Reports an error that a handler threw. */
   surface(error: unknown): void
 }
@@ -76,7 +78,8 @@ export class Channels {
     this.#node = node
     this.#book = new ChannelBook(node.uuid, {
       whisper: (uuid, content) => {
-        node.whisper(uuid, content, this.#sessionWith(uuid))
+        const signal = this.#sessionWith(uuid)
+        node.send(uuid, undefined, content, { content: undefined, library: undefined, signal })
       },
       event: (event) => this.#emit(event),
     })
@@ -100,29 +103,27 @@ export class Channels {
 
     const group = groupOfChannel(name)
     const prefix = encodeMark({ type: 'message', name })
-    // Only the messages of a program are watched for its mistakes.
-    const methods = name.startsWith('lyre/') ? undefined : Channel.prototype
-    let sender = methods === undefined ? name : undefined
+    let library = name.startsWith(LIBRARY_PREFIX) ? name : undefined
+    const optionsOf = (content: Content, signal?: Withdrawal): SendOptions => {
+      return { content: library === undefined ? content : undefined, library, signal }
+    }
     const channel = new Channel(name, {
       send: (uuid, content, signal) => {
         const frames = this.#node.frames(content)
         if (signal?.aborted || !this.#book.isMember(name, uuid)) return 0
         const session = this.#sessionWith(uuid)
         const withdrawal = signal === undefined ? session : new EitherWithdrawal(signal, session)
-        return this.#node.whisper(uuid, [prefix, ...frames], withdrawal, methods?.send, sender)
+        return this.#node.send(uuid, undefined, [prefix, ...frames], optionsOf(content, withdrawal))
       },
       shout: (content) => {
         const frames = this.#node.frames(content)
         const count = this.#book.members(name).length
-        if (count > 0) this.#node.earlyShouts.handleHeard(group)
-        else if (methods) this.#node.earlyShouts.handleUnheard(group, methods.shout)
-        return count === 0
-          ? 0
-          : Math.min(count, this.#node.shout(group, frames, methods?.shout, sender))
+        if (count === 0) return 0
+        return Math.min(count, this.#node.send(undefined, group, frames, optionsOf(content)))
       },
       peers: () => this.#book.members(name).flatMap((uuid) => this.#node.peer(uuid) ?? []),
       takeTurns: () => {
-        sender = name
+        library = name
         return this.#node.sendQueuesOf(name)
       },
       close: () => {
@@ -146,7 +147,8 @@ export class Channels {
   answer(uuid: Uuid, name: string, message: Uint8Array): void {
     this.#book.openTo(uuid, name)
     const prefix = encodeMark({ type: 'message', name })
-    this.#node.whisper(uuid, [prefix, message], this.#sessionWith(uuid), undefined, name)
+    const how = { content: undefined, library: name, signal: this.#sessionWith(uuid) }
+    this.#node.send(uuid, undefined, [prefix, message], how)
   }
 
   /** Whether awaitsOpening() holds for any channel. */
@@ -213,7 +215,7 @@ export class Channels {
     const channel = this.#channels.get(name)
     const peer = this.#peer?.uuid === uuid ? this.#peer : this.#node.peer(uuid)
     if (channel === undefined || peer === undefined) return
-    if (CAN_FREE && type === 'message') this.#node.handOver(content, channel.listenerCount(type))
+    if (type === 'message' && !name.startsWith(LIBRARY_PREFIX)) this.#node.releaseEvents(uuid)
     try {
       if (type === 'message') channel.emit(type, { peer, content })
       else channel.emit(type, { peer })

@@ -17,6 +17,7 @@ export function createSendQueues({ harmony, waiters }: QueueingNode, sender: str
     isNearLimit: (uuid) => harmony.isNearLimit(uuid),
     positionOf: (uuid) => harmony.lastDeliveries.positionOf(uuid),
     handleRead: (position) => harmony.lastDeliveries.handleRead(position),
+    trackResult: (uuid) => harmony.lastDeliveries.trackLastSend(uuid, 'result'),
     turn: async (uuid, signal) => {
       const poll = (): true | undefined => (harmony.mustWait(uuid, sender) ? undefined : true)
       try {

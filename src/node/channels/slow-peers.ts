@@ -19,6 +19,8 @@ export interface SendQueues {
   positionOf(uuid: Uuid): QueuePosition | undefined
   /** The peer has answered the message that ends here. */
   handleRead(position: QueuePosition): void
+  /** The last message to this peer is a result of the program, so the running stop waits for it. */
+  trackResult(uuid: Uuid): void
 }
 
 /** The peers for which one library waits. */

@@ -2,9 +2,12 @@
 // each of them may take. The parts of the node, libraries and loops take part in the steps as
 // participants (lifecycle/stop-participant.ts).
 
+import { NEVER } from '../../../protocol/base/time.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import type { DeliveryWatch } from '../../../protocol/peers/last-deliveries.ts'
 import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
 import type { Waiters } from '../../base/waiters.ts'
+import type { Clock, Timer } from '../../host/host.ts'
 import type {
   DeliveryLimits,
   Exit,
@@ -13,21 +16,26 @@ import type {
   StopParticipant,
 } from '../lifecycle/stop-participant.ts'
 import type { UsageWarnings } from '../usage-warnings/usage-warnings.ts'
-import { handlersTimeoutMs, type Linger, StopDeadlines } from './stop-deadlines.ts'
+import { BRIEF_MS, type Linger, StopDeadlines } from './stop-deadlines.ts'
 import { UnsentWarning } from './unsent-warning.ts'
 
-/** The handlers of the program that were running when it called stop(). */
-export interface RunningHandlers {
-  /** Undefined if there were none. */
-  readonly ended: Promise<unknown> | undefined
-  readonly timeoutMs: number
-}
+/**
+ * After a signal of the operating system, the long waits leave a second of a minute to the rest.
+ */
+const SIGNALLED_MS = 59_000
+/**
+ * The part of the brief time that rounds and calls get before hooks and libraries end their work.
+ */
+const GRACE_SHARE = 1 / 3
 
 /** What a stop needs of its node. */
 interface StoppingNode {
   readonly harmony: Harmony
   readonly waiters: Waiters
   readonly usageWarnings: UsageWarnings
+  readonly clock: Clock
+  /** False for Lyre's own nodes. */
+  readonly hasProgram: boolean
   now(): number
   /** Carries out what Harmony has decided. */
   run(): void
@@ -37,6 +45,10 @@ interface StoppingNode {
    */
   finishLog(): (() => boolean) | undefined
   warn(text: string): void
+  /** Whether the program has a value that peers keep after the node is gone. */
+  hasKeptValue(): boolean
+  /** Emits `stop` to the program, although the stop is still under way. */
+  announceStop(): void
 }
 
 /** What a stop needs of the objects that exist only between start() and stop(). */
@@ -60,10 +72,15 @@ export class Shutdown {
   readonly #node: StoppingNode
   readonly #participants: Set<StopParticipant>
   readonly #report: ReportUnsent = (unsent) => this.unsentWarning.handleStop(unsent)
+  /** Runs from a signal of the operating system to the end of the stop. */
+  #signalTimer: Timer | undefined
+  #isOverdue = false
+  /** What the running stop waits for beyond its brief time. */
+  #awaited: (() => string[]) | undefined
 
   /** @param parts the permanent participants, which are never removed. */
   constructor(parts: readonly StopParticipant[], node: StoppingNode) {
-    this.unsentWarning = new UnsentWarning(node.usageWarnings)
+    this.unsentWarning = new UnsentWarning(node.usageWarnings, node.hasKeptValue)
     this.#node = node
     this.#participants = new Set(parts)
   }
@@ -73,11 +90,22 @@ export class Shutdown {
    */
   noteSignal(): void {
     this.unsentWarning.isSignalled = true
+    if (this.#signalTimer !== undefined) return
+    this.#signalTimer = this.#node.clock.timer(() => {
+      this.#isOverdue = true
+      this.#node.waiters.settle()
+    })
+    this.#signalTimer.set(this.#node.now() + SIGNALLED_MS)
+  }
+
+  /** What a stop that takes long is waiting for, such as the names of peers. */
+  get awaited(): string[] {
+    return this.#awaited?.() ?? []
   }
 
   /** The running or next stop has the same cause as that of the node's parent. */
   follow(parent: Shutdown): void {
-    this.unsentWarning.isSignalled = parent.unsentWarning.isSignalled
+    if (parent.unsentWarning.isSignalled) this.noteSignal()
   }
 
   /** @returns a function that removes the participant. */
@@ -89,26 +117,33 @@ export class Shutdown {
   /**
    * Tells the participants that stop() was called. This happens in that call itself, while run()
    * may have to wait for an earlier start() or stop().
-   * @param lingerMs undefined if the program gave none.
+   * @returns the end of the feed handlers that are running, if there are any.
    */
-  begin(lingerMs: number | undefined): RunningHandlers {
-    const ends = [...this.#participants].flatMap((one) => one.finishHandlers?.() ?? [])
-    return {
-      ended: ends.length === 0 ? undefined : Promise.allSettled(ends),
-      timeoutMs: handlersTimeoutMs(lingerMs),
-    }
+  begin(): Promise<unknown> | undefined {
+    for (const participant of [...this.#participants]) participant.handleStopCall?.()
+    const ends = [...this.#participants].flatMap((one) => one.finishReading?.() ?? [])
+    return ends.length === 0 ? undefined : Promise.allSettled(ends)
   }
 
-  /** Stops a node that has started. A step that runs out of time ends, and the next one begins. */
-  async run(linger: Linger, handlers: RunningHandlers, ending: Ending): Promise<void> {
-    const deadlines = new StopDeadlines(linger, this.#node.now)
-    await this.#letHandlersFinish(handlers, deadlines)
-    await this.#askForeignPeersDuring(this.#flushLibraries(deadlines))
-    await this.#askForeignPeersDuring(this.#deliverTrackedSends(deadlines.forSending()))
-    await this.#letForeignPeersRead(deadlines.forSending())
-    await this.#letLyrePeersConfirm(deadlines.forConfirming())
+  /**
+   * Stops a node that has started. A step that runs out of time ends, and the next one begins.
+   * @param readers the result of begin().
+   */
+  async run(linger: Linger, readers: Promise<unknown> | undefined, ending: Ending): Promise<void> {
+    const { clock, hasProgram, now } = this.#node
+    const deadlines = new StopDeadlines(linger, hasProgram, now)
+    await this.#letReadersFinish(readers, deadlines)
+
+    const announcement = deadlines.mayBeLong ? clock.timer(this.#node.announceStop) : undefined
+    announcement?.set(now() + BRIEF_MS)
+    await this.#askForeignPeersDuring(this.#endWork(deadlines))
+    await this.#askForeignPeersDuring(this.#handOver(deadlines.brief()))
+    const watch = await this.#awaitConfirmations(deadlines)
+    if (deadlines.allowsTime) this.unsentWarning.handleUnconfirmed(watch.awaited(), watch.exited)
     await this.#deliverLog(deadlines.forLog())
     await this.#sayGoodbyeAndClose(ending, deadlines)
+    announcement?.set(NEVER)
+    ending.end()
   }
 
   /**
@@ -116,12 +151,33 @@ export class Shutdown {
    * and flushes its libraries.
    */
   flushUnstarted(linger: Linger): Promise<void> | undefined {
-    return this.#flushLibraries(new StopDeadlines(linger, this.#node.now))
+    // Nothing announces the stop early here, so it has to stay brief.
+    return this.#endWork(new StopDeadlines(linger, false, this.#node.now))
+  }
+
+  /**
+   * Waits as a stop does, until the recipients have confirmed the program's messages.
+   * @returns false if some of them may be lost.
+   */
+  async flush(signal: AbortSignal): Promise<boolean> {
+    const deadlines = new StopDeadlines({ lingerMs: undefined, signal }, true, this.#node.now)
+    const watch = await this.#awaitConfirmations(deadlines)
+    return ![...watch.awaited(), ...watch.exited].some(({ messageCount }) => messageCount > 0)
+  }
+
+  /** The last stop() has ended, or had nothing to do. */
+  forgetSignal(): void {
+    this.#signalTimer?.set(NEVER)
+    this.#signalTimer = undefined
+    this.#isOverdue = false
+    this.unsentWarning.isSignalled = false
   }
 
   /** Replaces all steps when the process exits, because nothing can wait then. */
   exit(exit: Exit): void {
     for (const participant of [...this.#participants]) participant.exit?.(exit)
+    const owed = this.#node.harmony.lastDeliveries.listUnsent(exit.isFlushed)
+    exit.unsent.push(...this.unsentWarning.describe(owed))
   }
 
   /** Stops all participants in reverse order, at the end of a stop or after a failed start. */
@@ -129,27 +185,24 @@ export class Shutdown {
     for (const participant of [...this.#participants].reverse()) {
       if (participant.stop !== undefined) await participant.stop(lingerMs)
     }
-    this.unsentWarning.isSignalled = false
   }
 
   // The steps.
 
-  /**
-   * Waits for the handlers that were running when stop() was called. A timeout gives no warning
-   * here, because the library that runs the handler reports it.
-   */
-  async #letHandlersFinish(
-    { ended, timeoutMs }: RunningHandlers,
+  /** A timeout gives no warning here, because the feed reports it. */
+  async #letReadersFinish(
+    readers: Promise<unknown> | undefined,
     deadlines: StopDeadlines,
   ): Promise<void> {
-    if (ended === undefined || timeoutMs === 0) return
-    await this.#waitUntil(this.#watchAll([ended]), { signal: deadlines.signal, timeoutMs })
-    deadlines.restartAfterHandlers()
+    const limits = deadlines.forReaders()
+    if (readers === undefined || limits.timeoutMs === 0) return
+    await this.#waitLong(this.#watchAll([readers]), limits, () => ['the handler of a feed'])
+    deadlines.restart()
   }
 
   /**
    * A step that has to wait may use up all the time for sending. So peers that are not Lyre nodes
-   * get their confirming PING now, and can answer it before #letForeignPeersRead() runs.
+   * get their confirming PING now, and can answer it before #awaitConfirmations() runs.
    * @param step undefined if it has nothing to wait for.
    */
   #askForeignPeersDuring(step: Promise<unknown> | undefined): Promise<unknown> | undefined {
@@ -160,65 +213,79 @@ export class Shutdown {
   }
 
   /**
-   * Ends all loops, and then lets all libraries send what they have queued.
+   * Ends the loops and calls of the program, and lets all libraries send what they have queued.
    * @returns a promise that never rejects; undefined if there is neither a loop nor a library.
    */
-  #flushLibraries(deadlines: StopDeadlines): Promise<void> | undefined {
-    const rounds = [...this.#participants].flatMap((participant) => participant.endLoop?.() ?? [])
-    const hasHooks = [...this.#participants].some(
-      ({ flush, finishRequests }) => flush ?? finishRequests,
-    )
-    return hasHooks || rounds.length > 0 ? this.#runFlushHooks(rounds, deadlines) : undefined
+  #endWork(deadlines: StopDeadlines): Promise<void> | undefined {
+    const participants = [...this.#participants]
+    const rounds = participants.flatMap((one) => one.endLoop?.() ?? [])
+    const requests = participants.flatMap((one) => one.finishRequests?.() ?? [])
+    const handlers = { rounds, requests: this.awaitsRequests ? requests : [] }
+    const hasWork = rounds.length + requests.length > 0 || participants.some(({ flush }) => flush)
+    return hasWork ? this.#runHooks(handlers, deadlines) : undefined
   }
 
-  /** @param rounds the running rounds of the loops that have just been ended. */
-  async #runFlushHooks(rounds: readonly Promise<void>[], deadlines: StopDeadlines): Promise<void> {
-    const hadTime = deadlines.forSending().timeoutMs > 0
-
-    // A round may still use a library, so it comes first. But it only gets a share of the time,
-    // because it may be waiting for something that only ends when its library closes.
-    const haveRoundsEnded = this.#watchAll(rounds)
-    if (rounds.length > 0) await this.#waitUntil(haveRoundsEnded, deadlines.forRounds())
-
-    const requests = [...this.#participants].flatMap((one) => one.finishRequests?.() ?? [])
-    const haveRequestsEnded = this.#watchAll(this.awaitsRequests ? requests : [])
-    const answered = haveRequestsEnded()
-      ? undefined
-      : this.#waitUntil(haveRequestsEnded, deadlines.forRequests())
-
-    // All hooks run at the same time.
-    const limits = deadlines.forSending()
-    const timeout = new AbortController()
-    const { isSignalled } = this.unsentWarning
-    const context = { signal: timeout.signal, timeoutMs: limits.timeoutMs, isSignalled }
-    const calls = [...this.#participants]
-      .filter(({ flush }) => flush !== undefined)
-      .map((participant) => this.#callFlushHook(participant, context, answered))
-    const haveHooksEnded = this.#watchAll(calls)
-    const isFlushed = (): boolean => haveHooksEnded() && haveRoundsEnded()
-
-    try {
-      const poll = (): true | undefined => (isFlushed() && haveRequestsEnded()) || undefined
-      await this.#node.waiters.wait(limits, { poll, late: () => LATE })
-    } catch (reason) {
-      if (isFlushed()) return
-      // A program that passes `lingerMs: 0` or aborts the stop expects losses, and gets no warning.
-      if (hadTime && !limits.signal?.aborted) this.#node.warn(haveHooksEnded() ? LATE_ROUND : LATE)
-      timeout.abort(reason)
-    }
-  }
-
-  /** @param answered resolves when the running requests of peers have ended, or had their time. */
-  async #callFlushHook(
-    participant: StopParticipant,
-    context: Parameters<StopHook>[0],
-    answered: Promise<unknown> | undefined,
+  /** @param handlers the ends of the rounds and of the requests of peers that are running. */
+  async #runHooks(
+    { rounds, requests }: Readonly<Record<'rounds' | 'requests', readonly Promise<void>[]>>,
+    deadlines: StopDeadlines,
   ): Promise<void> {
-    const { flush, servesRequests } = participant
-    if (servesRequests && answered !== undefined) await answered
+    const haveRoundsEnded = this.#watchAll(rounds)
+    const haveRequestsEnded = this.#watchAll(requests)
+    const haveHandlersEnded = (): boolean => haveRoundsEnded() && haveRequestsEnded()
+    const timeout = new AbortController()
+    const calls: Promise<void>[] = []
+    const callHooks = (isDue: (participant: StopParticipant) => boolean): void => {
+      const { isSignalled } = this.unsentWarning
+      const context = {
+        signal: timeout.signal,
+        timeoutMs: deadlines.brief().timeoutMs,
+        isSignalled,
+      }
+      for (const one of [...this.#participants].filter(isDue))
+        if (one.flush !== undefined) calls.push(this.#callHook(one, context))
+    }
+
+    // A handler may still use a library, but it may also wait for one to close.
+    if (!haveHandlersEnded()) await this.#waitUntil(haveHandlersEnded, deadlines.brief(GRACE_SHARE))
+    if (haveHandlersEnded()) callHooks(() => true)
+    else {
+      callHooks(({ servesHandlers }) => !servesHandlers)
+      const awaited = (): string[] => [haveRoundsEnded() ? 'a running call' : 'a round of every()']
+      await this.#letHandlersReturn(haveHandlersEnded, deadlines, awaited)
+      callHooks(({ servesHandlers }) => servesHandlers === true)
+    }
+
+    const haveHooksEnded = this.#watchAll(calls)
+    const reason = await this.#waitUntil(haveHooksEnded, deadlines.brief())
+    if (deadlines.allowsTime) {
+      if (!haveRoundsEnded()) this.#node.warn(LATE_ROUND)
+      else if (!haveHooksEnded()) this.#node.warn(LATE)
+    }
+    if (!haveHooksEnded()) timeout.abort(reason)
+  }
+
+  async #letHandlersReturn(
+    haveEnded: () => boolean,
+    deadlines: StopDeadlines,
+    awaited: () => string[],
+  ): Promise<void> {
+    const isPatient = deadlines.forHandlers().timeoutMs > 0
+    // If the program has named a `lingerMs`, the stores need a part of it to close.
+    await this.#waitUntil(haveEnded, deadlines.brief(isPatient ? 1 : 1 - GRACE_SHARE))
+    if (!isPatient) return
+
+    if (!haveEnded()) {
+      for (const participant of [...this.#participants]) participant.hurryRequests?.()
+      await this.#waitLong(haveEnded, deadlines.forHandlers(), awaited)
+    }
+    deadlines.restart()
+  }
+
+  async #callHook(participant: StopParticipant, context: Parameters<StopHook>[0]): Promise<void> {
     try {
       // An earlier hook may have removed this participant.
-      if (this.#participants.has(participant)) await flush?.(context, this.#report)
+      if (this.#participants.has(participant)) await participant.flush?.(context, this.#report)
     } catch (error) {
       if (context.signal.aborted) return
       const why = error instanceof Error ? `: ${withoutOwnSecrets(error.message)}` : ''
@@ -227,14 +294,11 @@ export class Shutdown {
   }
 
   /**
-   * Waits until peers have the program's messages, values and calls, and warns of those that they
-   * may lack. Without any time the step is skipped, and so is its warning: a program that passes
-   * `lingerMs: 0` or aborts the stop expects losses.
+   * Lets participants pass the last values, calls and log lines of the program on.
    * @returns undefined if there is nothing to wait for.
    */
-  #deliverTrackedSends(limits: DeliveryLimits): Promise<unknown> | undefined {
+  #handOver(limits: DeliveryLimits): Promise<unknown> | undefined {
     if (limits.timeoutMs === 0 || limits.signal?.aborted) return undefined
-    this.#node.harmony.lastDeliveries.sendWaitingShouts()
     const waits = [...this.#participants].flatMap(
       (one) => one.deliver?.(limits, this.#report) ?? [],
     )
@@ -242,27 +306,25 @@ export class Shutdown {
   }
 
   /**
-   * Nodes other than Lyre discard unread messages when we say goodbye, so they get time to read
-   * them (harmony.md 6.6).
+   * A peer closes its connections soon after our goodbye, which would cut off what is still on its
+   * way. So peers confirm it first (harmony.md 6.6 to 6.8).
    */
-  async #letForeignPeersRead(limits: DeliveryLimits): Promise<void> {
+  async #awaitConfirmations(deadlines: StopDeadlines): Promise<DeliveryWatch> {
     const { lastDeliveries } = this.#node.harmony
     lastDeliveries.sendWaitingShouts()
-    lastDeliveries.askForeignPeers()
+    const watch = lastDeliveries.requestConfirmations({
+      isEverythingAwaited: deadlines.isProlonged,
+    })
+    const isConfirmed = (): boolean => watch.awaited().length === 0
+    const recipients = (): string[] =>
+      watch.awaited().flatMap(({ name, isRecipient }) => (isRecipient ? name : []))
+    const isNeeded = !isConfirmed()
     this.#node.run()
-    if (lastDeliveries.isReadyForGoodbye || limits.signal?.aborted) return
-    await this.#waitUntil(() => lastDeliveries.isReadyForGoodbye, limits)
-  }
+    if (!isNeeded) return watch
 
-  /**
-   * A peer closes its connections soon after it has heard that a node stops, which would cut off
-   * messages that are still in flight on a slow link. So these are confirmed first
-   * (harmony.md 6.7).
-   */
-  async #letLyrePeersConfirm(limits: DeliveryLimits): Promise<void> {
-    if (limits.timeoutMs === 0 || limits.signal?.aborted) return
-    const isDelivered = this.#node.harmony.lastDeliveries.watchDelivery()
-    if (!isDelivered()) await this.#waitUntil(isDelivered, limits)
+    await this.#waitUntil(isConfirmed, deadlines.brief())
+    await this.#waitLong(() => recipients().length === 0, deadlines.forRecipients(), recipients)
+    return watch
   }
 
   async #deliverLog(limits: DeliveryLimits): Promise<void> {
@@ -293,19 +355,35 @@ export class Shutdown {
     run()
     await this.stopAll(deadlines.closingMs())
     signal?.removeEventListener('abort', abort)
-    ending.end()
   }
 
   // Waiting.
 
-  /** Resolves as soon as the condition holds, the time is up or the signal is aborted. */
-  async #waitUntil(isDone: () => boolean, limits: DeliveryLimits): Promise<void> {
+  /**
+   * Resolves as soon as the condition holds, the time is up or the signal is aborted.
+   * @returns why it has given up, if it has.
+   */
+  async #waitUntil(isDone: () => boolean, limits: DeliveryLimits): Promise<unknown> {
     const poll = (): true | undefined => isDone() || undefined
     try {
-      await this.#node.waiters.wait(limits, { poll, late: () => '' })
-    } catch {
+      await this.#node.waiters.wait(limits, { poll, late: () => LATE })
+      return undefined
+    } catch (reason) {
       // The stop goes on in any case. wait() throws at once if the signal is aborted already.
+      return reason
     }
+  }
+
+  /** A wait beyond the brief time, which a signal of the operating system limits. */
+  async #waitLong(
+    isDone: () => boolean,
+    limits: DeliveryLimits,
+    awaited: () => string[],
+  ): Promise<void> {
+    if (limits.timeoutMs === 0) return
+    this.#awaited = awaited
+    await this.#waitUntil(() => isDone() || this.#isOverdue, limits)
+    this.#awaited = undefined
   }
 
   /** @returns a function that says whether all promises have resolved. */
@@ -324,4 +402,4 @@ export class Shutdown {
 const LATE =
   'the node stops before a library has sent all that it has queued: give stop() a longer lingerMs'
 const LATE_ROUND =
-  'the node stops before a round of every() has ended: end the round when its signal is aborted, or give stop() a longer lingerMs'
+  'the node stops before a round of every() has ended: end the round when its signal is aborted'

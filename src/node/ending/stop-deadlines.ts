@@ -1,125 +1,113 @@
-// Divides the `lingerMs` of one stop among its steps (shutdown.ts). The steps run one after the
-// other, and each may use what the earlier ones have left. A part of the time is reserved for the
-// last steps, so that a peer that does not read cannot prevent the goodbye or the last log records.
+// The three deadlines of a stop (shutdown.ts). Most steps share the brief one, which is a second by
+// default. The program's running handlers and the recipients of its messages get longer. A
+// `lingerMs` of the program replaces all three.
 
+import { NEVER } from '../../../protocol/base/time.ts'
 import type { DeliveryLimits } from '../lifecycle/stop-participant.ts'
 
-/** How long stop() waits for peers that read slowly. An aborted `signal` ends the wait at once. */
+/** The options of stop(). An aborted `signal` ends all waits at once. */
 export interface Linger {
-  readonly lingerMs: number
+  readonly lingerMs: number | undefined
   readonly signal: AbortSignal | undefined
 }
 
-/** The default of `lingerMs`. */
-export const LINGER_MS = 1_000
-
-/**
- * How long stop() waits by default for a running handler of the program. After this time, the
- * handler counts as stuck.
- */
+/** The time for the brief steps of a stop. */
+export const BRIEF_MS = 1_000
+/** After this time, a running handler of the program counts as stuck. */
 const HANDLERS_MS = 30_000
-
 /**
- * The fraction of `lingerMs` in which libraries send and peers read. The rest is reserved for the
- * goodbye.
+ * The rest of the time is reserved, so that a peer that does not read cannot prevent the goodbye.
  */
-const SENDING_SHARE = 0.9
-
-/**
- * The fraction of the time for sending that running rounds of every() get, before the libraries
- * that they may use close.
- */
-const ROUNDS_SHARE = 1 / 3
-
-/** The same for running requests of peers, as a fraction of the time that the rounds have left. */
-const REQUESTS_SHARE = 2 / 3
-
+const WAITING_SHARE = 0.9
 /** The longest time for which a collector that does not read may delay stop(). */
 const LOG_MS_MAX = 5_000
 
-/** The longest time for which a participant may delay stop() after the connections are closed. */
-const CLOSING_MS_MAX = 1_000
-
-/**
- * How long a stop waits for running handlers. If the program names a `lingerMs`, the whole stop has
- * to fit into it. So LINGER_MS is kept for the other steps, and handlers get the rest.
- * @param lingerMs undefined if the program gave none.
- */
-export function handlersTimeoutMs(lingerMs: number | undefined): number {
-  return lingerMs === undefined ? HANDLERS_MS : Math.max(0, lingerMs - LINGER_MS)
-}
-
-/** The deadlines of one stop. Each method gives the limits of a step that begins now. */
+/** Each method gives the limits of a step that begins now. */
 export class StopDeadlines {
   readonly signal: AbortSignal | undefined
+  /** Whether the program has asked for more time than the brief steps get by default. */
+  readonly isProlonged: boolean
   readonly #now: () => number
-  #lingerMs: number
+  /** Whether handlers and recipients get longer than the brief steps. */
+  readonly #isPatient: boolean
+  readonly #readersMs: number
+  #briefMs: number
   #beganAt: number
 
-  constructor({ lingerMs, signal }: Linger, now: () => number) {
+  /** @param hasProgram false for Lyre's own nodes. */
+  constructor({ lingerMs, signal }: Linger, hasProgram: boolean, now: () => number) {
     this.signal = signal
     this.#now = now
-    this.#lingerMs = lingerMs
+    this.#isPatient = hasProgram && lingerMs === undefined
+    this.#readersMs = lingerMs === undefined ? HANDLERS_MS : lingerMs - BRIEF_MS
+    this.#briefMs = lingerMs ?? BRIEF_MS
     this.#beganAt = now()
+    this.isProlonged = this.#briefMs > BRIEF_MS
   }
 
   /**
-   * After the wait for handlers, the other steps get what is left of `lingerMs`, but at least
-   * LINGER_MS.
+   * False if the caller of stop() has passed `lingerMs: 0` or aborted it, and so expects losses.
    */
-  restartAfterHandlers(): void {
-    this.#lingerMs = Math.max(LINGER_MS, this.#leftMs())
+  get allowsTime(): boolean {
+    return this.#briefMs > 0 && !this.signal?.aborted
+  }
+
+  /** Whether the stop can take longer than BRIEF_MS after the readers of feeds have finished. */
+  get mayBeLong(): boolean {
+    return this.#isPatient || this.isProlonged
+  }
+
+  /** For libraries and hooks to send, and for peers that are not recipients to confirm. */
+  brief(share = 1): DeliveryLimits {
+    return this.#limits(this.#leftMs(WAITING_SHARE) * share)
+  }
+
+  /** For the handlers of feeds, which finish before any other step. */
+  forReaders(): DeliveryLimits {
+    return this.#limits(this.#readersMs)
+  }
+
+  /** For running rounds and calls, after brief(). */
+  forHandlers(): DeliveryLimits {
+    return this.#limits(this.#isPatient ? HANDLERS_MS : 0)
+  }
+
+  /** For the recipients of the program's messages, after brief(). A dead one exits by itself. */
+  forRecipients(): DeliveryLimits {
+    return this.#limits(this.#isPatient ? NEVER : 0)
+  }
+
+  /** After a wait for handlers, the later steps get what is left, but at least BRIEF_MS. */
+  restart(): void {
+    this.#briefMs = Math.max(BRIEF_MS, this.#leftMs())
     this.#beganAt = this.#now()
-  }
-
-  /** For libraries to send, and for peers to read. */
-  forSending(): DeliveryLimits {
-    return this.#limits(this.#leftMs(SENDING_SHARE))
-  }
-
-  /** For running rounds of every(). */
-  forRounds(): DeliveryLimits {
-    return this.#limits(this.forSending().timeoutMs * ROUNDS_SHARE)
-  }
-
-  /** For running requests of peers. */
-  forRequests(): DeliveryLimits {
-    return this.#limits(this.forSending().timeoutMs * REQUESTS_SHARE)
-  }
-
-  /**
-   * For the confirmation of all messages, also those that are not tracked. Only a program that asks
-   * for more than the default `lingerMs` waits for that.
-   */
-  forConfirming(): DeliveryLimits {
-    return this.#limits(this.#leftMs() - LINGER_MS)
   }
 
   /** For collectors to confirm the last log records. */
   forLog(): DeliveryLimits {
-    const timeoutMs = Math.max(this.forSending().timeoutMs, this.#guaranteedMs())
+    const timeoutMs = Math.max(this.brief().timeoutMs, this.#reservedMs())
     return this.#limits(Math.min(timeoutMs, LOG_MS_MAX))
   }
 
   /** How long the connections may take to write the goodbye and to close. */
   goodbyeMs(): number {
-    return this.signal?.aborted ? 0 : Math.max(0, this.#leftMs())
+    if (this.signal?.aborted) return 0
+    return Math.max(this.#leftMs(), this.#isPatient ? this.#reservedMs() : 0)
   }
 
   /** How long each participant may take to close, after the connections are closed. */
   closingMs(): number {
     if (this.signal?.aborted) return 0
-    return Math.min(Math.max(this.#leftMs(), this.#guaranteedMs()), CLOSING_MS_MAX)
+    return Math.min(Math.max(this.#leftMs(), this.#reservedMs()), BRIEF_MS)
   }
 
-  /** What is left of `lingerMs`, or of its first part. */
   #leftMs(share = 1): number {
-    return this.#lingerMs * share - (this.#now() - this.#beganAt)
+    return this.#briefMs * share - (this.#now() - this.#beganAt)
   }
 
-  /** What the log and the closing get even if a peer has used up all of `lingerMs`. */
-  #guaranteedMs(): number {
-    return Math.min(this.#lingerMs / 10, CLOSING_MS_MAX)
+  /** What the last steps get even if a peer has used up all the time. */
+  #reservedMs(): number {
+    return Math.min(this.#briefMs / 10, BRIEF_MS)
   }
 
   #limits(timeoutMs: number): DeliveryLimits {

@@ -1,8 +1,8 @@
 // Knows why a node ends, and so which unsent work is a loss. It alone words the warning
 // `work-unsent`: participants only say what is left.
 
+import type { Owed } from '../../../protocol/peers/last-deliveries.ts'
 import { isSignalCode } from '../../base/signalled-stop.ts'
-import { userPlaceOf } from '../../base/stack-frames.ts'
 import { listNames } from '../../base/wording.ts'
 import type { EndWarning, Unsent } from '../lifecycle/stop-participant.ts'
 import type { UsageWarnings } from '../usage-warnings/usage-warnings.ts'
@@ -22,19 +22,39 @@ export class UnsentWarning {
    */
   isSignalled = false
   readonly #usageWarnings: UsageWarnings
+  readonly #hasKeptValue: () => boolean
 
-  constructor(usageWarnings: UsageWarnings) {
+  constructor(usageWarnings: UsageWarnings, hasKeptValue: () => boolean) {
     this.#usageWarnings = usageWarnings
+    this.#hasKeptValue = hasKeptValue
   }
 
   /** One participant of a stop has given up on this work. */
   handleStop(unsent: readonly Unsent[]): void {
     const losses = lossesOf(unsent, this.isSignalled)
-    const [first] = losses
-    if (first === undefined) return
+    if (losses.length === 0) return
+    const text = `the node stops without a confirmation, so ${listWork(losses)} may be lost: give stop() a longer lingerMs`
+    this.#usageWarnings.warn('work-unsent', text)
+  }
 
-    const alike = losses.filter(({ reason }) => reason === first.reason)
-    this.#usageWarnings.warn('work-unsent', describeStop(first.reason, alike), first.site)
+  /** The wait of a stop for confirmations is over. */
+  handleUnconfirmed(late: readonly Owed[], exited: readonly Owed[]): void {
+    this.handleStop(this.describe(late))
+
+    // A signal often ends several programs together. And a peer that is gone needs no live value.
+    const losses = this.describe(exited.map((owed) => ({ ...owed, hasValue: false })))
+    if (losses.length === 0 || this.isSignalled) return
+    const text = `a peer has exited during the stop, so ${listWork(losses)} may be lost: use a feed for data that must arrive`
+    this.#usageWarnings.warn('work-unsent', text)
+  }
+
+  describe(owed: readonly Owed[]): Unsent[] {
+    return owed.flatMap(({ name, messageCount, hasValue }): Unsent | [] => {
+      const peers = [name]
+      const what = messageCount === 1 ? '1 message' : `${messageCount} messages`
+      if (messageCount > 0) return { what, peers, endsWithNode: false }
+      return hasValue ? { what: 'the last value', peers, endsWithNode: !this.#hasKeptValue() } : []
+    })
   }
 
   handleExit({ code, unsent, usageWarnings, isHurried }: ExitReport): void {
@@ -43,15 +63,10 @@ export class UnsentWarning {
       this.#usageWarnings.warn(warning.code, warning.advice, warning.site)
     }
 
-    // Warn only about work that the user's program has started, and not one of Lyre's own commands
-    // such as `lyre call`. If a library does not know which it was, look for user code in the stack
-    // of the call.
-    const losses = lossesOf(unsent, isSignalled).filter(
-      ({ isOfProgram, site }) => isOfProgram ?? userPlaceOf(site.stack),
-    )
-    const [first] = losses
-    if (first === undefined || isHurried) return
-    this.#usageWarnings.warn('work-unsent', describeExit(losses), first.site)
+    const losses = lossesOf(unsent, isSignalled)
+    if (losses.length === 0 || isHurried) return
+    const text = `the process exits while its node runs, so ${listWork(losses)} may be lost: await lyre.stop() first`
+    this.#usageWarnings.warn('work-unsent', text)
   }
 }
 
@@ -63,27 +78,12 @@ function lossesOf(unsent: readonly Unsent[], isSignalled: boolean): Unsent[] {
   return unsent.filter(({ endsWithNode }) => !(isSignalled && endsWithNode))
 }
 
-function describeStop(reason: Unsent['reason'], losses: readonly Unsent[]): string {
-  const what = listNames(byKind(losses).map(nameWork))
-  const peers = namePeers(losses)
-  switch (reason) {
-    case 'searching':
-      return `${what} reached nobody, because the node stops while it still searches for its peers: await lyre.synced() before stop(), or give stop() a longer lingerMs`
-    case 'alone':
-      return `${what} reached nobody, because the node stops without having met a peer: check its network, or await lyre.waitForPeers(1) before stop()`
-    case 'replies-unread':
-      return `the node stops, and ${what} may not have reached ${peers ?? 'any server'}: read the replies of all() with collect() or for await, because a plain await does not wait for them`
-    default:
-      return `the node stops without a confirmation of ${what} from ${peers}, so that may be lost: give stop() a longer lingerMs`
-  }
-}
-
-function describeExit(losses: readonly Unsent[]): string {
+function listWork(losses: readonly Unsent[]): string {
   const works = byKind(losses).map((kind) => {
     const peers = namePeers(kind)
     return peers === undefined ? nameWork(kind) : `${nameWork(kind)} to ${peers}`
   })
-  return `the process exits while its node runs, so ${listNames(works)} may be lost: await lyre.stop() first`
+  return listNames(works)
 }
 
 function byKind(losses: readonly Unsent[]): Unsent[][] {

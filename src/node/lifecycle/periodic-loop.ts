@@ -11,6 +11,7 @@ import { noteDone } from '../../base/work-observer.ts'
 import { UsageError } from '../../errors.ts'
 import { type WarningNode, Warnings } from '../reporting/warnings.ts'
 import { joinStopOfRun, type RunningNode } from './run-participant.ts'
+import type { WorkContext } from './work-context.ts'
 
 /** One round of every(). `signal` is aborted when the loop ends. */
 export type Round = (context: { readonly signal: AbortSignal }) => unknown
@@ -27,6 +28,11 @@ interface Loop {
   readonly timers: Timers
   /** Gets the error of each round, also of one that ends after the loop. */
   readonly onError: ((error: unknown) => void) | undefined
+}
+
+interface Surroundings extends Partial<Pick<Loop, 'timers' | 'onError'>> {
+  /** Only for the loops of the program. */
+  readonly work?: WorkContext
 }
 
 /**
@@ -47,7 +53,7 @@ export function repeat(
   ms: number,
   round: Round,
   options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined },
-  { timers = node.clock, onError }: Partial<Pick<Loop, 'timers' | 'onError'>> = {},
+  { timers = node.clock, onError, work }: Surroundings = {},
 ): Promise<void> {
   const { signal, name = `every(${ms})` } = options ?? {}
   checkType('name', name, 'string')
@@ -55,27 +61,45 @@ export function repeat(
     throw new UsageError(`every() takes a number of milliseconds from 1, not ${String(ms)}`)
   }
   if (typeof round !== 'function') throw new UsageError('every() takes milliseconds and a function')
-  if (signal?.aborted) return Promise.resolve()
+  const owner = work?.current?.owner
+  if (signal?.aborted || owner?.signal.aborted) return Promise.resolve()
   checkSignal(signal)
 
   const ending = new AbortController()
   const end = () => ending.abort()
-  const unlisten = onAbort(signal, end)
+  const unlistens = [onAbort(signal, end), onAbort(owner?.signal, end)]
 
-  let isInRound = false
+  /** The running round, unless it has called stop(), and so may be waiting for that. */
+  let awaitedRound: { release?: () => void } | undefined
+  const releaseStop = (): void => {
+    awaitedRound?.release?.()
+    awaitedRound = undefined
+  }
   const watched: Round = async (context) => {
-    isInRound = true
+    if (owner?.mayRun() === false) return
+    awaitedRound = {}
     try {
-      await round(context)
+      await (work === undefined
+        ? round(context)
+        : work.runRound(awaitedRound, () => round(context)))
     } finally {
-      isInRound = false
+      releaseStop()
     }
   }
 
   const leave = joinStopOfRun(node, {
+    handleStopCall() {
+      if (work?.current?.round === awaitedRound) releaseStop()
+    },
     endLoop() {
       end()
-      return isInRound ? running : undefined
+      const current = awaitedRound
+      return (
+        current &&
+        new Promise((resolve) => {
+          current.release = resolve
+        })
+      )
     },
     end,
   })
@@ -85,9 +109,10 @@ export function repeat(
   loopsOfNodes.set(node, loops.add(loop))
   const running: Promise<void> = run(node, loop, watched, ending.signal).finally(() => {
     loops.delete(loop)
-    unlisten()
+    for (const unlisten of unlistens) unlisten()
     leave()
   })
+  owner?.adopt(running)
   return running
 }
 

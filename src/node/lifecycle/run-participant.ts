@@ -10,7 +10,8 @@ import { joinStop, type StopParticipant } from './stop-participant.ts'
 export type RunningNode = EventEmitter<LyreEvents> & { readonly state: string }
 
 /** A resource that lasts for one run of its node. */
-export interface RunParticipant extends Pick<StopParticipant, 'endLoop' | 'flush'> {
+export interface RunParticipant
+  extends Pick<StopParticipant, 'handleStopCall' | 'endLoop' | 'flush' | 'servesHandlers'> {
   /**
    * Called when the node has stopped. endLoop() and flush() may be skipped if the resource opened
    * during the stop, or time ran out.
@@ -24,7 +25,7 @@ export interface RunParticipant extends Pick<StopParticipant, 'endLoop' | 'flush
  */
 export function joinStopOfRun(
   node: RunningNode,
-  { endLoop, flush, end }: RunParticipant,
+  { endLoop, flush, end, ...others }: RunParticipant,
 ): () => void {
   let hasBegun = node.state === 'started' || node.state === 'stopping'
   const isDue = (): boolean => hasBegun || node.state !== 'starting'
@@ -34,7 +35,7 @@ export function joinStopOfRun(
     }),
     listen(node, 'stop', () => isDue() && end()),
     joinStop(node, {
-      servesRequests: true,
+      ...others,
       endLoop: () => (isDue() ? endLoop?.() : undefined),
       ...(flush && { flush: (context, report) => isDue() && flush(context, report) }),
     }),

@@ -19,24 +19,14 @@ export type StopHook = (context: {
 
 /** Work of the program that may not reach its peers. */
 export interface Unsent {
-  /** Such as `its last message`, or `the value of` with a `key`. */
+  /** Such as `3 messages`, or `the value of` with a `key`. */
   readonly what: string
   /** Work with the same `what` is named once, with all its keys. */
   readonly key?: string
   /** The names of the peers that lack it. */
   readonly peers?: readonly string[]
-  /**
-   * Why a stop has not delivered it, unless `peers` have merely not confirmed it. `searching`: the
-   * node is too young to know its peers. `alone`: it has met none. `replies-unread`: the program
-   * does not wait for a call of all().
-   */
-  readonly reason?: 'searching' | 'alone' | 'replies-unread' | undefined
   /** Whether it ends with the node anyway, as a live value does, or no known peer waits for it. */
   readonly endsWithNode: boolean
-  /** The program's first call of this kind. */
-  readonly site: CallSite
-  /** Set if it is certain that the program has asked for it, and not a command of Lyre. */
-  readonly isOfProgram?: true
 }
 
 /** Takes the work that a participant of a stop has given up on. */
@@ -44,7 +34,7 @@ export type ReportUnsent = (unsent: readonly Unsent[]) => void
 
 /** A trap that has its own warning, and that only an exit by a signal excuses. */
 export interface EndWarning {
-  readonly code: 'shout-early' | 'feed-unfetched'
+  readonly code: 'feed-unfetched'
   readonly advice: string
   readonly site: CallSite
 }
@@ -80,26 +70,32 @@ export interface Exit {
  * but only for its share of the time.
  */
 export interface StopParticipant {
+  /** stop() was called. The code that has called it is still running. */
+  handleStopCall?(): void
   /**
-   * stop() was called. Lets a running handler of the program finish, while everything is still
-   * open.
+   * Like handleStopCall(). The stop begins only after the reader of a feed has finished its entry.
    */
-  finishHandlers?(): Promise<unknown> | undefined
+  finishReading?(): Promise<unknown> | undefined
   /**
-   * Ends a loop. Called before `flush`, because the loop's running round may still use libraries.
+   * Ends a loop.
+   * @returns the end of its running round, if it has one.
    */
   endLoop?(): Promise<void> | undefined
   /**
-   * Refuses new requests of peers. Running ones finish beside the hooks of `flush`. There is no
-   * warning if they take longer, because a handler may rightly wait until its signal is aborted.
+   * Refuses new requests of peers.
+   * @returns the end of the running ones, if there are any.
    */
   finishRequests?(): Promise<void> | undefined
+  /** Aborts the signals of the requests that still run. They may answer all the same. */
+  hurryRequests?(): void
   /** Sends or saves what is queued. This is the hook of `lyre.beforeStop()`. */
   readonly flush?: (context: Parameters<StopHook>[0], report: ReportUnsent) => unknown
-  /** Whether `flush` closes what a running request may use, and so lets requests finish first. */
-  readonly servesRequests?: boolean
   /**
-   * Waits until peers have the work that the program has handed over, within `timeoutMs`, and
+   * Whether `flush` closes a store, which has to stay open until rounds and requests have ended.
+   */
+  readonly servesHandlers?: boolean
+  /**
+   * Hands the last work of the program over to the peer machine, within `timeoutMs`, and
    * reports what is left. It never rejects.
    * @returns undefined if nothing is pending.
    */

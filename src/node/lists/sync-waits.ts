@@ -70,7 +70,10 @@ export async function awaitSync(
     sync.close()
   }
 
-  return waiters.wait({ ...limits, timeoutMs: NEVER }, { poll, late: () => '', ended })
+  return waiters.wait(
+    { ...limits, timeoutMs: NEVER },
+    { poll, late: () => '', ended, isForPeers: true },
+  )
 }
 
 /** How long calls such as waitForPeers() wait for the program to call start(). */

@@ -153,6 +153,19 @@ export interface LyreOptions {
    */
   readonly expiredTimeoutMs?: number | undefined
   /**
+   * The longest time for which start() waits until the node has met all running nodes, in
+   * milliseconds. Default: 2,000, or 15,000 with `scan`. With 0, start() resolves as soon as other
+   * nodes can find this one.
+   */
+  readonly searchMs?: number | undefined
+  /**
+   * Marks one of Lyre's own nodes, such as that of a command, a tab or a bridge. It has no program,
+   * so it gets no advice about code, and its start and its stop wait for nothing on a program's
+   * behalf.
+   * @internal
+   */
+  readonly isInternal?: boolean | undefined
+  /**
    * Time without a peer after which the node emits a `warning` with the likely causes, in
    * milliseconds, from 10 to a day. 0 or Infinity switches it off. Default: 10,000.
    */
@@ -163,6 +176,12 @@ export interface LyreOptions {
    * copies if you keep many small messages.
    */
   readonly copy?: boolean | undefined
+  /**
+   * Whether the node sends the program's bytes without a copy, which is faster for large messages.
+   * The program must then never change a buffer that it has passed to a message or a call.
+   * Default: false.
+   */
+  readonly zeroCopy?: boolean | undefined
   /**
    * Receives what the node does internally, such as each dial, at most 50 of a type in a second. It
    * must not throw. Default: none.
@@ -281,8 +300,8 @@ export interface LyreLimits {
   /** Bytes of the log records that are kept for later collectors. Default: 1,048,576 (1 MiB). */
   readonly logBytesMax: number
   /**
-   * Events that wait for the reader of one `events()`. Default: 10,000. Beyond it, events are
-   * dropped and counted.
+   * Events that wait for the reader of one `events()`. Beyond it, events are dropped and counted.
+   * Default: as many as `eventBytesMax` allows.
    */
   readonly eventsMax: number
   /** Bytes of memory of these events, about, for each stream. Default: 33,554,432 (32 MiB). */

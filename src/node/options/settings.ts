@@ -6,6 +6,7 @@ import { canonicalEndpoint, parseEndpoint } from '../../../protocol/base/endpoin
 import { BEACON_PORT } from '../../../protocol/discovery/beacon.ts'
 import { LEASE_MAX_MS } from '../../../protocol/discovery/gossip.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
+import { LISTEN_MS, SCAN_ROUND_MS } from '../../../protocol/peers/dialling/discovery-progress.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
 import type { OverflowPolicy } from '../../../protocol/peers/options.ts'
 import {
@@ -38,7 +39,7 @@ import type { WireEvent } from '../status/wire-reporter.ts'
 import { checkSubscriptions } from '../values/own-subscriptions.ts'
 import type { LogOptions, LyreLimits, LyreOptions } from './options.ts'
 
-const LIMITS: LyreLimits = {
+export const LIMITS: LyreLimits = {
   peersMax: 1_024,
   peerGroupsMax: 1_024,
   peerGroupsTotalMax: 131_072,
@@ -54,7 +55,7 @@ const LIMITS: LyreLimits = {
   unreadBytesMax: 268_435_456,
   logRecordsMax: 4_096,
   logBytesMax: 1_048_576,
-  eventsMax: 10_000,
+  eventsMax: Number.MAX_SAFE_INTEGER,
   eventBytesMax: 33_554_432,
   jsonBytesMax: 16_777_216,
 }
@@ -97,7 +98,10 @@ export interface Settings {
   readonly expiredTimeoutMs: number
   /** Infinity turns the warning `nobody-heard` off. */
   readonly lonelyAfterMs: number
+  readonly searchMs: number
+  readonly isInternal: boolean
   readonly copy: boolean
+  readonly zeroCopy: boolean
   readonly trace: ((trace: Trace) => void) | undefined
   readonly log: LogSettings
   readonly wire: ((event: WireEvent) => void) | undefined
@@ -170,7 +174,10 @@ export function resolveOptions(given: LyreOptions, stableId?: string): Settings 
     }),
     ...timeouts,
     lonelyAfterMs: resolveLonely(options.lonelyAfterMs ?? 10_000),
+    searchMs: resolveSearch(options),
+    isInternal: options.isInternal === true,
     copy: checkType('copy', options.copy, 'boolean') ?? false,
+    zeroCopy: checkType('zeroCopy', options.zeroCopy, 'boolean') ?? false,
     trace: checkType('trace', options.trace, 'function'),
     log: resolveLog(checkObject('log', options.log ?? {})),
     wire: checkType('wire', options.wire, 'function'),
@@ -208,7 +215,10 @@ const OPTIONS: OptionNames<LyreOptions> = {
   silentTimeoutMs: true,
   expiredTimeoutMs: true,
   lonelyAfterMs: true,
+  searchMs: true,
+  isInternal: true,
   copy: true,
+  zeroCopy: true,
   trace: true,
   log: true,
   wire: true,
@@ -241,6 +251,13 @@ function resolveScan({ scan = false, beacon }: LyreOptions): boolean {
     throw new UsageError('scan sends beacons: leave out beacon: false')
   }
   return scan
+}
+
+function resolveSearch({ searchMs, scan, isInternal }: LyreOptions): number {
+  if (searchMs !== undefined)
+    return checkInteger('searchMs', searchMs, { min: 0, max: TIMEOUT_MAX_MS })
+  if (isInternal) return 0
+  return scan ? SCAN_ROUND_MS : LISTEN_MS
 }
 
 function resolveLonely(lonelyAfterMs: number): number {

@@ -5,7 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Seed, SeedDiagnostics } from '../../../protocol/discovery/seeds.ts'
-import { LISTEN_MS } from '../../../protocol/peers/dialling/discovery-progress.ts'
+import { LISTEN_MS, SCAN_ROUND_MS } from '../../../protocol/peers/dialling/discovery-progress.ts'
 import type { SeedOutcome } from '../../../protocol/peers/effects.ts'
 import { handshakeMs } from '../../../protocol/peers/peer/liveness.ts'
 import type { Source } from '../../../protocol/peers/peer/peer-record.ts'
@@ -51,8 +51,6 @@ export interface DiscoveriesDiagnostics {
  */
 const WITHHELD_QUIET_MS = 3_600_000
 const WITHHELD_MAX = 4
-/** A round of a scan takes 13 s on a network with 256 addresses. */
-const SCAN_ROUND_MS = 15_000
 
 /** The discovery of one node. */
 export class DiscoveryMethods implements NodePart<DiscoveriesDiagnostics> {

@@ -119,6 +119,16 @@ interface Codes {
    */
   'round-stuck': Code<'status' | 'event', 'problem'>
   /**
+   * A listener has sent more at once than a queue can hold, and has not caught the error.
+   * @see docs/reference/api.md#bursts
+   */
+  'burst-refused': Code<'status' | 'event', 'problem'>
+  /**
+   * Many messages wait for a program that has handled none of them for 30 s.
+   * @see docs/reference/api.md#slow-programs
+   */
+  'events-unhandled': Code<'status' | 'event', 'warning'>
+  /**
    * A handler of a service, or a listener of `onRenew()`, has thrown in the last 50 s.
    * @see docs/guide/services.md#when-something-fails
    */
@@ -463,11 +473,6 @@ interface Codes {
    */
   'option-unknown': Code<'event'>
   /**
-   * The program has changed a buffer that Lyre had yet to send.
-   * @see docs/reference/api.md#traps
-   */
-  'buffer-changed': Code<'event'>
-  /**
    * A value or an entry has a `Date`, which readers get as a string.
    * @see docs/reference/api.md#traps
    */
@@ -499,17 +504,7 @@ interface Codes {
    */
   'queue-long': Code<'event'>
   /**
-   * A message right after the start has reached nobody, or only a command such as `lyre web`.
-   * @see docs/reference/api.md#traps
-   */
-  'shout-early': Code<'event'>
-  /**
-   * The work of a leader has started a loop without returning it, so the node has resigned.
-   * @see docs/reference/api.md#traps
-   */
-  'loop-unawaited': Code<'event'>
-  /**
-   * The node stops before its peers have a value, a message, a call or a document.
+   * The node ends before its peers have a value, a message, a call or a document.
    * @see docs/reference/api.md#traps
    */
   'work-unsent': Code<'event'>

@@ -2,6 +2,7 @@
 // cannot fill the memory.
 
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
+import { type Backlog, bytesOfContent } from './backlog.ts'
 import type { LyreEvent, OverrunEvent } from './events.ts'
 import type { WarningEvent } from './warning-event.ts'
 
@@ -24,10 +25,12 @@ interface Shared {
  * leaves the loop.
  */
 export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEvent> {
+  readonly backlog: Backlog | undefined
   readonly #limits: { readonly eventsMax: number; readonly eventBytesMax: number }
   readonly #ended: (stream: EventStream) => void
   readonly #overran: (() => void) | undefined
-  #events: LyreEvent[] = []
+  /** An event that was read leaves a gap, so that its memory is free. */
+  #events: (LyreEvent | undefined)[] = []
   #eventIndex = 0
   /** The approximate memory of the queued events. */
   #bytes = 0
@@ -39,12 +42,17 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   #done = false
   #waiting: ((result: IteratorResult<LyreEvent | OverrunEvent>) => void)[] = []
 
-  /** @param overran is called for the first missed event of each overrun. */
+  /**
+   * @param backlog undefined in a tab, which slows no sender.
+   * @param overran is called for the first missed event of each overrun.
+   */
   constructor(
     limits: { readonly eventsMax: number; readonly eventBytesMax: number },
+    backlog: Backlog | undefined,
     ended: (stream: EventStream) => void,
     overran?: () => void,
   ) {
+    this.backlog = backlog
     this.#limits = limits
     this.#ended = ended
     this.#overran = overran
@@ -66,6 +74,7 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   end(): void {
     if (this.#done) return
     this.#done = true
+    this.backlog?.close()
     this.#ended(this)
     this.#settle()
   }
@@ -109,6 +118,7 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
       return false
     }
     this.#events.push(event)
+    if ('content' in event) this.backlog?.add(event.peer.uuid, bytesOfContent(event.content))
     return true
   }
 
@@ -160,12 +170,14 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
     const first = this.#events[this.#eventIndex]
     if (first !== undefined) {
       this.#weigh(first, -1)
+      this.#events[this.#eventIndex] = undefined
       // Removing each event as it is read would move all the others each time.
       if (++this.#eventIndex === this.#events.length) this.#clear()
-      else if (this.#eventIndex >= 1_024) {
+      else if (this.#eventIndex >= 1_024 && 2 * this.#eventIndex >= this.#events.length) {
         this.#events.splice(0, this.#eventIndex)
         this.#eventIndex = 0
       }
+      if ('content' in first) this.backlog?.remove(bytesOfContent(first.content))
       return first
     }
     if (this.#overrunCount === 0) return undefined

@@ -2,7 +2,6 @@
 // throw or be removed all at once.
 
 import type { EventEmitter } from 'eventemitter3'
-import type { CallSite } from '../../base/call-site.ts'
 import { internalsOf } from '../../base/internals.ts'
 
 type Listener = (event: never) => void
@@ -93,20 +92,6 @@ export function listen<
 
 /** The type under which a node says that its program sends or sets while it is not started. */
 export const LATE_WORK = 'late-work'
-
-/** The type under which a node says that its program has called every(). */
-export const LOOP_STARTED = 'loop-started'
-
-/** The event of LOOP_STARTED. */
-export interface StartedLoop {
-  readonly signal: AbortSignal | undefined
-  readonly site: CallSite
-}
-
-/** @returns a function that removes the listener. */
-export function watchLoops(node: object, listener: (loop: StartedLoop) => void): () => void {
-  return LibraryListeners.of(node)?.add(LOOP_STARTED, listener) ?? (() => {})
-}
 
 /** Lets startAsProgram() listen to a node. */
 export function listenerOf(

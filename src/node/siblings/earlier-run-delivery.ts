@@ -47,6 +47,8 @@ export async function deliverEarlierRun(
       log: { ...options.log, level: 'error' },
       want: [],
       awaitInterface: false,
+      isInternal: true,
+      searchMs: 0,
     })
     visitor.on('warning', (warning) => warning.code === 'log-unsent' && warn(warning))
     await visitor.start({ signal })

@@ -35,7 +35,7 @@ export interface WithFamily {
   readonly membership: Membership
   readonly shutdown: Shutdown
   readonly driver: { readonly phase: string }
-  readonly commands: { dial(uuid: Uuid, endpoint: string): void }
+  readonly sender: { dial(uuid: Uuid, endpoint: string): void }
   /** The siblings that this node has created. */
   siblings: SiblingNodes | undefined
   /** Set if this node is a sibling: the siblings of its parent, and its own entry among them. */
@@ -74,7 +74,7 @@ export function createSibling<Node extends Relative>(
     meet: (uuid, endpoint) => {
       if (ofSibling.driver.phase !== 'started' || sibling.peer(uuid) !== undefined) return
       const canonical = canonicalEndpoint(endpoint)
-      if (canonical !== undefined) ofSibling.commands.dial(uuid, canonical)
+      if (canonical !== undefined) ofSibling.sender.dial(uuid, canonical)
     },
     stop: (linger) => {
       ofSibling.shutdown.follow(ofParent.shutdown)

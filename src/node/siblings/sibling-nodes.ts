@@ -162,6 +162,7 @@ type NotInherited =
   | 'gossipTtlMs'
   | 'lonelyAfterMs'
   | 'copy'
+  | 'zeroCopy'
   | 'trace'
   | 'log'
   | 'wire'
@@ -200,6 +201,9 @@ export function optionsOfSibling(
     silentTimeoutMs,
     expiredTimeoutMs,
     limits,
+    // Lyre itself runs the siblings that stand for a tab or a device.
+    isInternal: parent.isInternal || via !== undefined,
+    searchMs: via === undefined ? parent.searchMs : 0,
     beacon: parent.beacon && !lightweight,
     interface: interfaces,
     // If the parent has one fixed port, the sibling cannot use it.

@@ -19,6 +19,7 @@ import type {
   HeartbeatListRequest,
 } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import type { ZreMessage } from '../../../protocol/zre/zre.ts'
+import { CLOSED_BY_PEER } from '../../host/close-reasons.ts'
 import type { Host, Stream, StreamHandlers, StreamServer } from '../../host/host.ts'
 import { isRefusalOfList } from '../security/gate.ts'
 import { ConfirmationRequests } from './confirmation-requests.ts'
@@ -486,7 +487,8 @@ export class Mesh {
     const isEarly = connection.setup === 'handshaking'
     if (isEarly) this.#count('handshake-lost')
     const loss = { type: 'lost', reason: isEarly ? explain(reason) : reason } as const
-    this.#handlers.changed(connection.id, { ...loss, nobodyListens, isEarly })
+    const isClosed = reason === CLOSED_BY_PEER
+    this.#handlers.changed(connection.id, { ...loss, nobodyListens, isClosed, isEarly })
   }
 
   /**

@@ -17,7 +17,7 @@ export function warnOfDates(
   const isString = (path: Path): boolean =>
     typeof path.reduce((inner, key) => Object(inner)[key], validated) === 'string'
   const lost = validated === undefined ? dates[0] : dates.find(isString)
-  if (lost === undefined || usageWarningsOf(node).hasWarned('date-as-string')) return
+  if (lost === undefined || !usageWarningsOf(node).mayWarn('date-as-string')) return
 
   const text = `${what} has a Date${placeOf(lost)}, which readers get as a string: write date.getTime() or date.toISOString(), or restore it with a validator such as z.coerce.date()`
   usageWarningsOf(node).warn('date-as-string', text, captureSite())

@@ -9,18 +9,18 @@ import type { UsageWarnings } from './usage-warnings.ts'
 interface SendingNode {
   readonly harmony: Harmony
   readonly usageWarnings: UsageWarnings
-  readonly unconfirmedSends: { readonly hasProgramSent: boolean }
+  readonly sender: { readonly hasProgramSent: boolean }
 }
 
 /**
- * Call it after each check of the peers. Advice about code is of no use to the user of a command.
+ * Call it after each check of the peers.
  */
-export function warnOfLongQueue({ harmony, usageWarnings, unconfirmedSends }: SendingNode): void {
+export function warnOfLongQueue({ harmony, usageWarnings, sender }: SendingNode): void {
   const queue = harmony.longQueue
-  if (queue === undefined || !unconfirmedSends.hasProgramSent) return
+  if (queue === undefined || !sender.hasProgramSent) return
 
   // No single line of the program is to blame.
-  usageWarnings.warn('queue-long', adviceOn(queue), { stack: '' })
+  usageWarnings.warn('queue-long', adviceOn(queue))
 }
 
 function adviceOn({ name, queueMs, messageBytes }: LongQueue): string {

@@ -1,24 +1,20 @@
 // Warns a program of a trap that it has run into: once, with its line, and also without a listener.
 
-import type { CalledMethod } from '../../base/call-site.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import { requireInternals } from '../../base/internals.ts'
-import { framesOf, isOfLyre, userPlaceOf } from '../../base/stack-frames.ts'
+import { userPlaceOf } from '../../base/stack-frames.ts'
 import { sanitize } from '../../base/wording.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
 
 const USAGE_WARNING_CODES = [
-  'buffer-changed',
   'values-unread',
   'events-missed',
   'queue-long',
-  'shout-early',
   'work-unsent',
   'level-unknown',
   'peer-undefined',
   'group-wildcard',
-  'loop-unawaited',
   'date-as-string',
   'feed-unfetched',
   'entry-failed',
@@ -41,14 +37,6 @@ export function isUsageWarning({ code }: { readonly code: string }): boolean {
   return USAGE_WARNING_CODES.some((known) => known === code)
 }
 
-/**
- * Whether Lyre itself has called a function that has no internal entry, such as use(). Advice about
- * code is of no use to the user of a command. Messages and values need no stack (sender.ts).
- */
-export function isOwnCall({ stack }: CallSite): boolean {
-  return isOfLyre(framesOf(stack)[0] ?? '')
-}
-
 /** The mistakes of one node's program. */
 export class UsageWarnings {
   /** Begins each printed warning. */
@@ -58,26 +46,32 @@ export class UsageWarnings {
   /** The last warning that `printAtExit` has got. */
   lastPrinted: WarningEvent | undefined
   readonly #node: WarningNode
+  readonly #hasProgram: boolean
   readonly #surface: (error: unknown) => void
   /** The last topic of each code. */
   readonly #warned: Partial<Record<UsageWarningCode, string>> = {}
 
-  /** @param surface reports an error that a handler threw. */
-  constructor(node: WarningNode, surface: (error: unknown) => void) {
+  /**
+   * @param hasProgram false for Lyre's own nodes. Advice about code is of no use to their users.
+   * @param surface reports an error that a handler threw.
+   */
+  constructor(node: WarningNode, hasProgram: boolean, surface: (error: unknown) => void) {
+    this.#hasProgram = hasProgram
     this.#node = node
     this.#surface = surface
   }
 
-  hasWarned(code: UsageWarningCode): boolean {
-    return code in this.#warned
+  /** Whether this warning may still come, so that a check for it is worth its time. */
+  mayWarn(code: UsageWarningCode): boolean {
+    return this.#hasProgram && !(code in this.#warned)
   }
 
   /**
    * Warns at once, so the program's handlers run.
    * @param topic another one than last time warns again.
    */
-  warn(code: UsageWarningCode, advice: string, site: CallSite, topic = ''): void {
-    if (this.#warned[code] === topic) return
+  warn(code: UsageWarningCode, advice: string, site: CallSite = {}, topic = ''): void {
+    if (!this.#hasProgram || this.#warned[code] === topic) return
     this.#warned[code] = topic
 
     const sourceLocation = userPlaceOf(site.stack)
@@ -99,17 +93,12 @@ export class UsageWarnings {
   }
 
   /**
-   * Warns in a later turn of the call that runs now, unless Lyre itself has made it.
-   * @param method the function that the program has called.
+   * Warns in a later turn, for code that a handler must not interrupt.
+   * @param site default: the call of the program that runs now.
    */
-  warnOfCall(code: UsageWarningCode, advice: string, method: CalledMethod): void {
-    if (this.hasWarned(code)) return
-    const site = captureSite(method)
-    if (!isOwnCall(site)) this.warnSoon(code, advice, site)
-  }
-
-  /** Warns in a later turn, for code that a handler must not interrupt. */
-  warnSoon(code: UsageWarningCode, advice: string, site: CallSite): void {
-    if (!this.hasWarned(code)) this.#node.clock.defer(() => this.warn(code, advice, site))
+  warnSoon(code: UsageWarningCode, advice: string, site?: CallSite): void {
+    if (!this.mayWarn(code)) return
+    const origin = site ?? captureSite()
+    this.#node.clock.defer(() => this.warn(code, advice, origin))
   }
 }

@@ -4,6 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { Path } from '../../../protocol/base/plain-data.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
 import type { KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
@@ -93,7 +94,7 @@ export interface ValuesNode extends SubscriptionsNode {
   readonly self: Actor
   channel(name: string): Channel
   /** The last message to this peer has a value of the program. */
-  trackSend(uuid: Uuid, isKept: boolean): void
+  trackSend(uuid: Uuid): void
   /** All groups that peers are in, also those that the application does not see. */
   peerGroups(): string[]
   members(group: string): Peer[]
@@ -106,8 +107,8 @@ export interface ValuesNode extends SubscriptionsNode {
   warn(warning: WarningEvent): void
   /** Counts something that was ignored. */
   count(reason: string): void
-  addMetrics(source: () => ValueSamples): void
-  beforeStop(hook: () => unknown): void
+  addMetrics(source: () => ValueSamples): () => void
+  beforeStop(hook: () => unknown): () => void
 }
 
 /** The overhead of a message: the header of a WHISPER and the channel prefix. */
@@ -118,9 +119,6 @@ export const VALUES_CHANNEL = 'lyre/values'
 export const LIBRARY_PREFIX = 'lyre/'
 export function isOfProgram(key: string): boolean {
   return !key.startsWith(LIBRARY_PREFIX)
-}
-function isKeptByProgram(key: string, keepMs: number): boolean {
-  return keepMs > 0 && isOfProgram(key)
 }
 /** Seven days. */
 const KEEP_MAX_MS = 604_800_000
@@ -147,8 +145,8 @@ export class Values {
   readonly #unseenListeners = new Set<(change: ValueChange) => void>()
   readonly #changeCounts = { in: 0, out: 0 }
   #hasWarned = false
-  /** Whether any value has had `keepMs`. Most nodes have none, and need not look for one. */
-  #keepsValues = false
+  /** They undo what the constructor has registered at the node. */
+  readonly #undos: readonly (() => void)[]
 
   /**
    * Opens the channel.
@@ -182,9 +180,15 @@ export class Values {
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
-    node.beforeStop(() => this.sendLast())
-    node.addMetrics(() => this.#samples())
+    this.#undos = [node.beforeStop(() => this.sendLast()), node.addMetrics(() => this.#samples())]
     for (const peer of this.#channel.peers()) this.#enter(peer)
+  }
+
+  /** Ends the exchange without any event. Only for values that nothing has used. */
+  close(): void {
+    this.#channel.removeAllListeners().close()
+    this.#timer.set(NEVER)
+    for (const undo of this.#undos) undo()
   }
 
   /** @throws UsageError if an argument is wrong or a limit is exceeded. */
@@ -229,7 +233,6 @@ export class Values {
     }
 
     if (data !== undefined) this.#maySet(this.#node.self, key)
-    this.#keepsValues ||= keepMs > 0
     this.#changeCounts.out++
     this.#node.emitOwn({ key, data, ageMs })
     this.#writeAll()
@@ -409,12 +412,11 @@ export class Values {
   }
 
   #send(uuid: Uuid): void {
-    const isKept = this.#keepsValues && this.#own.hasPending(uuid, isKeptByProgram)
-    const isTracked = isKept || this.#own.hasPending(uuid, isOfProgram)
+    const isTracked = this.#own.hasPending(uuid, isOfProgram)
     for (const message of this.#own.take(uuid, this.#node.clock.now(), { withScopes: true })) {
       this.#channel.send(uuid, message)
     }
-    if (isTracked) this.#node.trackSend(uuid, isKept)
+    if (isTracked) this.#node.trackSend(uuid)
   }
 
   /**

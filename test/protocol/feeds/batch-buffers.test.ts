@@ -2,7 +2,6 @@
 
 import t from 'tap'
 import { Writer } from '../../../protocol/base/bytes.ts'
-import { ownFrame } from '../../../protocol/base/frame-ownership.ts'
 import { CAN_FREE, isFreed } from '../../../protocol/base/free-buffer.ts'
 import type { Batch } from '../../../protocol/feeds/batch.ts'
 import { freeBatches, freeEncoded } from '../../../protocol/feeds/batch-buffers.ts'
@@ -12,14 +11,12 @@ import { pattern } from '../../support/octets.ts'
 const batchIn = (bytes: Uint8Array) =>
   ({ entries: [{ value: bytes.subarray(9, 99) }] }) as unknown as Batch
 
-t.test('a joined message frees the parts that it owns, and ends with its batches', async (t) => {
+t.test('a joined message ends with its batches', async (t) => {
   const sent = pattern(200_000)
   const parts = splitMessage(sent, 65_536)
-  ownFrame(parts[1])
   const assembler = new FragmentAssembler()
   const message = parts.map((part) => assembler.handlePart(part)).at(-1)
   t.equal(Buffer.compare(message, sent), 0)
-  t.same(parts.map(isFreed), [false, CAN_FREE, false, false])
   freeBatches([batchIn(message), batchIn(message)])
   t.equal(isFreed(message), CAN_FREE)
 })

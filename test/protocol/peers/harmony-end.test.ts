@@ -2,7 +2,7 @@
 // 5.2 and 6.
 
 import t from 'tap'
-import type { ZreCommand } from '../../../protocol/zre/zre.ts'
+import { BRIDGED_HEADER, BROWSER_HEADER, type ZreCommand } from '../../../protocol/zre/zre.ts'
 import { content, helloOf, Machine, UP, uuidOf } from '../../support/harmony.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 
@@ -228,28 +228,30 @@ t.test('a node that stops asks foreign peers what they have read (harmony.md 6.6
   machine.up(2, uuidOf(2))
   machine.greet(-2, 2)
 
+  let watch = { awaited: () => [] }
   const ask = () => {
-    machine.harmony.lastDeliveries.askForeignPeers()
+    watch = machine.harmony.lastDeliveries.requestConfirmations()
     return machine.lines()
   }
+  const isReady = () => watch.awaited().length === 0
 
   t.strictSame(ask(), [], 'nothing was said')
-  t.ok(machine.harmony.lastDeliveries.isReadyForGoodbye)
+  t.ok(isReady())
 
   machine.whisper(1, 'a')
   machine.whisper(2, 'a')
   machine.settle()
   t.strictSame(ask(), ['send 1 ping 3'], 'peer 2 is a Lyre: it reads everything before our GOODBYE')
-  t.notOk(machine.harmony.lastDeliveries.isReadyForGoodbye)
+  t.notOk(isReady())
   t.strictSame(ask(), [], 'once')
 
   machine.whisper(1, 'too late')
   machine.say(-1, { type: 'ping-ok' })
-  t.ok(machine.harmony.lastDeliveries.isReadyForGoodbye, 'what is said later is not waited for')
+  t.ok(isReady(), 'what is said later is not waited for')
   t.strictSame(ask(), ['send 1 ping 5'])
 
   machine.lost(-1)
-  t.ok(machine.harmony.lastDeliveries.isReadyForGoodbye, 'nor is a peer that is gone')
+  t.ok(isReady(), 'nor is a peer that is gone')
 })
 
 t.test('a node that stops reads no more messages (harmony.md 6.5)', async (t) => {
@@ -311,7 +313,8 @@ t.test('a stop waits for earlier messages to present Lyre peers (harmony.md 6.7)
     machine.whisper(peer, 'last')
   }
   machine.settle()
-  const isDelivered = machine.harmony.lastDeliveries.watchDelivery()
+  const watch = machine.harmony.lastDeliveries.requestConfirmations({ isEverythingAwaited: true })
+  const isDelivered = () => watch.awaited().length === 0
   const mailbox = machine.harmony.mailbox(1)
   mailbox.confirm(mailbox.mark())
   machine.whisper(1, 'later')
@@ -320,27 +323,38 @@ t.test('a stop waits for earlier messages to present Lyre peers (harmony.md 6.7)
   t.ok(isDelivered())
 })
 
-t.test('a stop names the peers that lack a tracked send (harmony.md 6.8)', async (t) => {
+t.test('a stop counts what each peer has yet to confirm (harmony.md 6.8)', async (t) => {
   const machine = new Machine()
   const { harmony } = machine
   for (const peer of [1, 2, 3, 4]) {
     machine.enterLyre(peer)
-    machine.whisper(peer, 'last')
+    const isOfProgram = peer !== 4
+    for (let count = 0; count < peer; count++)
+      harmony.whisper(uuidOf(peer), content('last'), machine.now, undefined, isOfProgram)
   }
   machine.settle()
-  const tag = {}
-  for (const { uuid, name } of harmony.peers())
-    if (name !== 'p4') harmony.lastDeliveries.trackLastSend(uuid, tag)
-  const unconfirmed = harmony.lastDeliveries.watchUnconfirmed()
-  t.strictSame(
-    unconfirmed(),
-    ['p1', 'p2', 'p3'].map((name) => ({ name, tag })),
-  )
+  const watch = harmony.lastDeliveries.requestConfirmations()
+  const counts = (list) => list.map(({ name, messageCount }) => `${name} ${messageCount}`)
+  t.strictSame(counts(watch.awaited()), ['p1 1', 'p2 2', 'p3 3'])
 
   const mailbox = harmony.mailbox(1)
   mailbox.confirm(mailbox.mark())
   machine.say(-2, { type: 'goodbye' })
-  t.strictSame(unconfirmed(), [{ name: 'p3', tag }])
+  t.strictSame(counts(watch.awaited()), ['p3 3'])
+  t.strictSame(counts(watch.exited), ['p2 2'])
+})
+
+t.test('only a program is waited for as long as it needs (harmony.md 6.8)', async (t) => {
+  const machine = new Machine()
+  const kinds = [{}, { 'lyre-visitor': 'yes' }, { [BROWSER_HEADER]: '' }, { [BRIDGED_HEADER]: '' }]
+  for (const [index, headers] of kinds.entries())
+    machine.enterLyre(index + 1, { groups: ['A'], headers })
+  machine.harmony.shout('A', content('last'), machine.now, true)
+  const awaited = machine.harmony.lastDeliveries.requestConfirmations().awaited()
+  t.strictSame(
+    awaited.map(({ isRecipient }) => isRecipient),
+    [true, false, false, false],
+  )
 })
 
 t.test('an exit says goodbye only to peers that drop nothing then (harmony.md 6.9)', async (t) => {
@@ -380,8 +394,7 @@ t.test('an exit loses no work before an answered message (harmony.md 6.11)', asy
   }
   machine.enterLyre(1)
   const before = send('a call')
-  send('work')
-  harmony.lastDeliveries.trackLastSend(uuid, {})
+  harmony.whisper(uuid, content('work'), machine.now, undefined, true)
   const after = send('a call')
   machine.settle()
 

@@ -264,7 +264,7 @@ t.test('a group can have its own overflow policy (harmony.md 7.8)', async (t) =>
 })
 
 t.test('a sender can see that its mailbox is congested (harmony.md 7.6)', async (t) => {
-  const machine = new Machine({ limits: { queueMessagesMax: 8 } })
+  const machine = new Machine({ limits: { queueMessagesMax: 40 } })
   machine.enter(1, { groups: ['A'] })
   machine.enter(2)
   machine.stalled.add(1)
@@ -276,16 +276,14 @@ t.test('a sender can see that its mailbox is congested (harmony.md 7.6)', async 
     harmony.congested(undefined, 'A'),
     harmony.congested(undefined, 'B'),
   ]
-  for (let count = 0; count < 2; count++) machine.whisper(1, '')
+  for (let count = 0; count < 10; count++) machine.whisper(1, '')
   t.strictSame(seen(), [false, false, false, false, false])
   machine.whisper(1, '')
   t.strictSame(seen(), [true, true, false, true, false])
   machine.at(5_000)
-  t.strictSame(
-    seen(),
-    [false, true, false, true, false],
-    'an evasive peer holds up only its own group',
-  )
+  t.strictSame(seen(), [false, true, false, true, false], 'an evasive peer has room')
+  for (let count = 0; count < 20; count++) machine.whisper(1, '')
+  t.strictSame(seen(), [true, true, false, true, false], 'until its queue is nearly full')
 })
 
 t.test('a peer that has not entered can have a full queue (harmony.md 7.6)', async (t) => {

@@ -115,6 +115,14 @@ t.test('a peer whose process ended exits soon (harmony.md 5.7)', async (t) => {
   ])
 })
 
+t.test('a peer whose address another machine has got may return (harmony.md 5.7)', async (t) => {
+  const machine = met()
+  const reset = { type: 'lost', reason: 'read ECONNRESET' } as const
+  const lines = [...machine.link(-1, reset), ...machine.link(1, reset)]
+  const events = refuse(machine, lines, 35_000).map((line) => line.replace(/^\d+ /, ''))
+  t.strictSame(events, ['evasive p1', 'exit p1 expired'])
+})
+
 t.test('a peer that says goodbye and stops listening exits at once (harmony.md 5.7)', async (t) => {
   const machine = met()
   machine.harmony.handleGoodbyeHint(uuidOf(1), machine.now)
@@ -657,13 +665,15 @@ t.test(
   'stop() has to wait for the next connection if messages wait (harmony.md 6.6)',
   async (t) => {
     const machine = met()
-    t.equal(machine.harmony.lastDeliveries.isReadyForGoodbye, true)
+    const isReady = () =>
+      machine.harmony.lastDeliveries.requestConfirmations().awaited().length === 0
+    t.equal(isReady(), true)
     machine.lost(1)
-    t.equal(machine.harmony.lastDeliveries.isReadyForGoodbye, true)
+    t.equal(isReady(), true)
     machine.whisper(1, 'hi')
-    t.equal(machine.harmony.lastDeliveries.isReadyForGoodbye, false)
+    t.equal(isReady(), false)
     machine.continue(2, 1)
-    t.equal(machine.harmony.lastDeliveries.isReadyForGoodbye, true)
+    t.equal(isReady(), true)
   },
 )
 

@@ -9,7 +9,6 @@ import { ApplicationFaults, IntendedError } from '../../../sim/runs/application-
 import { NO_FAULTS } from '../../../sim/runs/faults/fault-list-parser.ts'
 import { planRun, type RunOptions, run } from '../../../sim/runs/run.ts'
 import { Random } from '../../../sim/world/random.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { FIDELITIES } from '../../support/simulation.ts'
 
 for (const fidelity of FIDELITIES) {
@@ -96,10 +95,9 @@ t.test('a reader that misses events without an overrun is found', async (t) => {
   const ada = simulation.createLyre(applicationFaults.options({}))
   const bob = simulation.createLyre()
 
-  const sender = ownSenderOf(ada)
-  const { events } = sender
+  const events = ada.events.bind(ada)
   // It drops each third event without an `overrun`.
-  sender.events = () => {
+  ada.events = () => {
     const stream = events()
     let count = 0
     const next = stream.next.bind(stream)

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { NetworkError, UsageError } from '../../../src/errors.ts'
 import type { Host, NetworkInterface } from '../../../src/host/host.ts'
-import { Lyre } from '../../../src/node/lyre.ts'
+import { instantNode } from '../../support/instant-node.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { World } from '../../support/world.ts'
 
@@ -78,8 +78,8 @@ t.test('a node survives a system that refuses everything for a while', async (t)
   let refuses = false
   const host = exhausted(world.host(), () => refuses)
   const options = { mdns: true, state: '/state', remember: true, log: { level: 'debug' } } as const
-  const alice = new Lyre({ name: 'alice', seeds: 'tcp://nowhere:7', ...options }, host)
-  const bob = new Lyre({ name: 'bob' }, world.host())
+  const alice = instantNode({ name: 'alice', seeds: 'tcp://nowhere:7', ...options }, host)
+  const bob = instantNode({ name: 'bob' }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(2_000)
 
@@ -113,7 +113,7 @@ t.test('a node whose effect has thrown reports that, and goes on', async (t) => 
   const connect = () => {
     throw new Error('a bug')
   }
-  const lyre = new Lyre({ beacon: false }, { ...host, streams: { ...host.streams, connect } })
+  const lyre = instantNode({ beacon: false }, { ...host, streams: { ...host.streams, connect } })
   await lyre.start()
 
   for (const digit of '12')

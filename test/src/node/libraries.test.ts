@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { createNetworkKey } from '../../../src/index.ts'
-import { Lyre } from '../../../src/node/lyre.ts'
+import { instantNode } from '../../support/instant-node.ts'
 import { recordsOf } from '../../support/log-records.ts'
 import { PORT, receiverOf } from '../../support/log-world.ts'
 import { World } from '../../support/world.ts'
@@ -75,7 +75,7 @@ t.test('a power cut begins a new boot, and a kill does not', async (t) => {
 t.test('a host with storage, but without a disk and a boot, runs a node', async (t) => {
   const { disk, clock, ...host } = new Simulation({ seed: 1 }).createHost()
   const { uptime, bootId, ...plainClock } = clock
-  const lyre = new Lyre({ state: '/state' }, { ...host, clock: plainClock })
+  const lyre = instantNode({ state: '/state' }, { ...host, clock: plainClock })
   await lyre.start()
   t.match(lyre.diagnostics().identity, { incarnation: 1 })
   t.equal(lyre.clock.uptime(), lyre.clock.now())
@@ -89,7 +89,7 @@ t.test(
     const simulation = new Simulation({ seed: 1 })
     const host = simulation.createHost()
     const sync = () => Promise.reject(Object.assign(new Error('EROFS'), { code: 'EROFS' }))
-    const lyre = new Lyre({ state: '/s' }, { ...host, disk: { ...host.disk, sync } })
+    const lyre = instantNode({ state: '/s' }, { ...host, disk: { ...host.disk, sync } })
     t.equal(await simulation.runUntil(lyre.stateFolder('scores')), '/s/scores')
   },
 )
@@ -97,8 +97,8 @@ t.test(
 t.test('the warning of a library reaches handlers, events() and the log, once each', async (t) => {
   const world = new World()
   const { events } = await receiverOf(world)
-  const collector = new Lyre({ headers: { 'X-ZRELOG': `tcp://*:${PORT}` } }, world.host())
-  const lyre = new Lyre({ log: { level: 'warning' } }, world.host())
+  const collector = instantNode({ headers: { 'X-ZRELOG': `tcp://*:${PORT}` } }, world.host())
+  const lyre = instantNode({ log: { level: 'warning' } }, world.host())
   await Promise.all([collector.start(), lyre.start()])
   await world.advance(1_000)
   const stream = lyre.events()

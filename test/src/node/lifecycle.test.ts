@@ -5,8 +5,8 @@ import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { whileLeader } from '../../../src/libraries/leaders/index.ts'
 import { Scope } from '../../../src/libraries/scope.ts'
 import { all, defineService, serve, use } from '../../../src/libraries/services/index.ts'
-import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options/options.ts'
+import { instantNode } from '../../support/instant-node.ts'
 import { startNodes } from '../../support/simulation.ts'
 import { World } from '../../support/world.ts'
 
@@ -15,7 +15,7 @@ const lamp = defineService<{ off(): Promise<void> }>('lamp')
 
 async function startNode(options: LyreOptions = {}) {
   const world = new World()
-  const lyre = new Lyre(options, world.host())
+  const lyre = instantNode(options, world.host())
   await lyre.start()
   return { world, lyre }
 }
@@ -45,7 +45,7 @@ function fail(): never {
 for (const misdeed of ['throws in its handlers', 'removes all listeners']) {
   t.test(`a library hears all events, although the program ${misdeed}`, async (t) => {
     const { world, lyre: bob } = await startNode()
-    const ada = new Lyre({}, world.host())
+    const ada = instantNode({}, world.host())
     const scope = Scope.overRestarts(ada)
     const heard: string[] = []
     const types = ['start', 'enter', 'value', 'whisper', 'exit', 'stop'] as const
@@ -105,7 +105,7 @@ t.test('stop() with a wrong signal throws, and the node runs on', async (t) => {
 
 t.test('stop() during the wait for an interface ends all that waits for the node', async (t) => {
   const world = new World()
-  const lyre = new Lyre({ interface: 'wlan9', awaitInterface: true }, world.host())
+  const lyre = instantNode({ interface: 'wlan9', awaitInterface: true }, world.host())
   const outcomes = follow({
     every: lyre.every(200, () => {}),
     events: collect(lyre.events()).then((events) => events.at(-1)),
@@ -192,7 +192,7 @@ t.test('all() that waits for a server fails at the stop, as use() does', async (
 
 t.test('a server that stops during a call leaves no timer', async (t) => {
   const { world, lyre } = await startNode()
-  const caller = new Lyre({}, world.host())
+  const caller = instantNode({}, world.host())
   let finish = () => {}
   const off = () =>
     new Promise<void>((resolve) => {

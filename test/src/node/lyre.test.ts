@@ -5,9 +5,10 @@ import { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { NetworkError } from '../../../src/errors.ts'
 import type { Host, Stream } from '../../../src/host/host.ts'
-import { Lyre } from '../../../src/node/lyre.ts'
+import type { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options/options.ts'
 import { text } from '../../../src/node/reporting/events.ts'
+import { instantNode } from '../../support/instant-node.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { World } from '../../support/world.ts'
 
@@ -20,8 +21,8 @@ async function pair(
   const world = new World()
   // As with the system host, receivers choose where bytes are written, in pieces of any size.
   world.pieceBytes = (bytesMax) => Math.min(bytesMax, 1 + (bytesMax % 97) ** 2)
-  const alice = new Lyre({ name: 'alice', ...options }, world.host())
-  const bob = new Lyre({ name: 'bob', ...options }, world.host())
+  const alice = instantNode({ name: 'alice', ...options }, world.host())
+  const bob = instantNode({ name: 'bob', ...options }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
   return { world, alice, bob }
@@ -32,7 +33,7 @@ function throwsUsage(t: Test, act: () => unknown, message: RegExp): void {
 }
 
 t.test('a node has its uuid, name and headers before start()', async (t) => {
-  const lyre = new Lyre({ headers: { A: 'b' } }, new World().host())
+  const lyre = instantNode({ headers: { A: 'b' } }, new World().host())
   t.match(lyre.uuid, /^[0-9a-f]{32}$/)
   t.equal(lyre.name, lyre.uuid.slice(0, 6))
   t.strictSame(lyre.headers, { A: 'b' })
@@ -245,7 +246,7 @@ for (const waitMs of [0, 250, 500, 750]) {
       return stream
     }
     const { listen, connect } = host.streams
-    const alice = new Lyre(
+    const alice = instantNode(
       { name: 'alice' },
       {
         ...host,
@@ -256,7 +257,7 @@ for (const waitMs of [0, 250, 500, 750]) {
       },
     )
 
-    const bob = new Lyre({ name: 'bob' }, world.host())
+    const bob = instantNode({ name: 'bob' }, world.host())
     const exits: string[] = []
     alice.on('exit', ({ cause }) => exits.push(cause))
     await Promise.all([alice.start(), bob.start()])
@@ -346,7 +347,10 @@ t.test('a peer that does not read exits, and its messages are dropped', async (t
   for (const stream of world.streams) stream.stall()
   let count = 0
   const content = new Uint8Array(2 ** 20)
-  for (let index = 0; index < 20; index++) count += alice.whisper(bob.uuid, content)
+  for (let index = 0; index < 20; index++) {
+    count += alice.whisper(bob.uuid, content)
+    await world.advance(1)
+  }
   t.ok(count >= 11 && count <= 13, `${count} were queued`)
   t.strictSame(exits, ['limit'], 'told at once')
 })
@@ -369,8 +373,11 @@ t.test('a beacon of a stranger only causes a dial', async (t) => {
 
 t.test('other nodes get the advertised endpoint', async (t) => {
   const world = new World()
-  const alice = new Lyre({ advertise: 'tcp://127.0.0.1:40001', mailboxPort: 40_001 }, world.host())
-  const bob = new Lyre({ mailboxPort: 7_777 }, world.host())
+  const alice = instantNode(
+    { advertise: 'tcp://127.0.0.1:40001', mailboxPort: 40_001 },
+    world.host(),
+  )
+  const bob = instantNode({ mailboxPort: 7_777 }, world.host())
   await alice.start()
   await bob.start()
   await world.advance(1_000)
@@ -422,7 +429,7 @@ t.test('an invalid signal or time is refused and leaves nothing behind', async (
 
 t.test('waitForPeers() without start() fails with advice', async (t) => {
   const world = new World()
-  const alice = new Lyre({ name: 'alice' }, world.host())
+  const alice = instantNode({ name: 'alice' }, world.host())
   t.strictSame(await alice.waitForPeers(0), [])
   const waiting = alice.waitForPeers(1)
   const hasty = alice.waitForPeers(1, { timeoutMs: 500 })
@@ -436,8 +443,8 @@ t.test('waitForPeers() without start() fails with advice', async (t) => {
 
 t.test('a program may wait for peers before it starts its node', async (t) => {
   const world = new World()
-  const alice = new Lyre({ name: 'alice' }, world.host())
-  const bob = new Lyre({ name: 'bob' }, world.host())
+  const alice = instantNode({ name: 'alice' }, world.host())
+  const bob = instantNode({ name: 'bob' }, world.host())
   const waiting = alice.waitForPeers(1)
   const limited = alice.waitForPeers(2, { timeoutMs: 30_000 })
   const ended = t.rejects(limited, { name: 'TimeoutError', message: /^1 of 2 peers/ })
@@ -451,7 +458,7 @@ t.test('a program may wait for peers before it starts its node', async (t) => {
 
 t.test('waitForPeers() waits for a slow start, and fails if that does', async (t) => {
   const world = new World()
-  const lyre = new Lyre({ interface: 'wlan0', awaitInterface: true }, world.host())
+  const lyre = instantNode({ interface: 'wlan0', awaitInterface: true }, world.host())
   const controller = new AbortController()
   const started = lyre.start({ signal: controller.signal })
   const waiting = lyre.waitForPeers(1)
@@ -467,14 +474,14 @@ t.test('waitForPeers() continues while a program repeats start()', async (t) => 
   const world = new World()
   const { interfaces } = world
   world.interfaces = interfaces.map((found) => ({ ...found, name: 'other' }))
-  const lyre = new Lyre({ interface: 'lo' }, world.host())
+  const lyre = instantNode({ interface: 'lo' }, world.host())
   const waiting = lyre.waitForPeers(1)
   for (let second = 0; second < 30; second++) {
     await t.rejects(lyre.start(), { name: 'UsageError' })
     await world.advance(1_000)
   }
   world.interfaces = interfaces
-  const other = new Lyre({ name: 'bob' }, world.host())
+  const other = instantNode({ name: 'bob' }, world.host())
   await Promise.all([lyre.start(), other.start()])
   await world.advance(1_000)
   t.match(await waiting, wholeList([{ name: 'bob' }]))
@@ -557,7 +564,7 @@ t.test('an address that is not yet usable is tried again soon', async (t) => {
     },
   }
 
-  const lyre = new Lyre({}, { ...host, streams })
+  const lyre = instantNode({}, { ...host, streams })
   await lyre.start()
 
   const [lo] = world.interfaces

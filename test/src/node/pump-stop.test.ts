@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { decodeZre, encodeIdentity, encodeZre, type ZreCommand } from '../../../protocol/zre/zre.ts'
-import { Lyre } from '../../../src/node/lyre.ts'
 import { uuidOf } from '../../support/harmony.ts'
+import { instantNode } from '../../support/instant-node.ts'
 import { Raw } from '../../support/raw.ts'
 import { World } from '../../support/world.ts'
 
@@ -12,7 +12,7 @@ const PORT = 49_999
 /** A node, and a foreign peer that has entered it and whose inbox does not name itself. */
 async function meet() {
   const world = new World()
-  const lyre = new Lyre({ name: 'alice' }, world.host())
+  const lyre = instantNode({ name: 'alice' }, world.host())
   await lyre.start()
 
   const inboxes = await Raw.listen(world, { socketType: 'ROUTER', port: PORT })

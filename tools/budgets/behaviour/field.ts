@@ -23,7 +23,7 @@ interface Known {
 
 /** A wait that does not end counts as this long. */
 const WAIT_MS_MAX = 600_000
-const TRAPS = ['buffer-changed', 'values-unread', 'shout-early']
+const TRAPS = ['values-unread']
 
 export class Field {
   readonly simulation: Simulation

@@ -19,7 +19,7 @@ export class Nodes {
   /** The first call loads Lyre. */
   create(options?: LyreOptions): Lyre {
     const { createLyre }: typeof Entry = this.load('lyre')
-    const node = createLyre({ interface: '127.0.0.1', ...options })
+    const node = createLyre({ interface: '127.0.0.1', searchMs: 0, ...options })
     this.#running.push(node)
     return node
   }

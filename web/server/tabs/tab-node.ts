@@ -16,7 +16,6 @@ import { bytesToJson } from '../../../src/json-lines/data.ts'
 import { bytesOfContent, eventToJson, identityOf } from '../../../src/json-lines/event-lines.ts'
 import { longText } from '../../../src/json-lines/json-writer.ts'
 import { pause } from '../../../src/libraries/kit.ts'
-import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { EVENT_TYPES } from '../../../src/node/reporting/events.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { BEAT_MS, READ_ONLY, type TabLine } from '../../shared/tab-protocol.ts'
@@ -114,7 +113,7 @@ export class TabNode {
     if (command.type === 'stop') throw new UsageError('a tab leaves with its last post')
     if (command.type === 'catchUp') return this.#catchUp()
     if (command.type === 'waitForPeers') return this.#waitForPeers(command)
-    const reply = runCommand(this.#lyre, command, this.#leaving.signal, ownSenderOf(this.#lyre))
+    const reply = runCommand(this.#lyre, command, this.#leaving.signal)
     const {
       group,
       uuid: peer,

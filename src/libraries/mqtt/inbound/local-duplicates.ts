@@ -3,8 +3,8 @@
 
 import type { Uuid } from '../../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../../protocol/base/recent-map.ts'
-import { BRIDGED_HEADER } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
+import { BRIDGED_HEADER } from '../../../../protocol/zre/zre.ts'
 import { type Lyre, Rights } from '../../kit.ts'
 import type { Session } from '../session.ts'
 import { roleOf } from '../standby.ts'

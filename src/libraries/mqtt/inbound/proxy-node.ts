@@ -2,9 +2,10 @@
 // Spec: sites.md.
 
 import type { BridgedValue } from '../../../../protocol/mqtt/payloads.ts'
-import { BRIDGED_HEADER, ROOT } from '../../../../protocol/mqtt/topics.ts'
+import { ROOT } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
-import { type Lyre, onAbort, ownSenderOf, Scope, UsageError } from '../../kit.ts'
+import { BRIDGED_HEADER } from '../../../../protocol/zre/zre.ts'
+import { type Lyre, onAbort, Scope, UsageError } from '../../kit.ts'
 import type { Session } from '../session.ts'
 import { type HeldShouts, HOLD_MS, type Shout } from './shout-buffer.ts'
 
@@ -115,15 +116,14 @@ export class ProxyNode {
       return false
     }
     try {
-      ownSenderOf(this.lyre).set(key, value, options)
+      this.lyre.set(key, value, options)
       return true
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
       const text = `${name} lacks the value ${key.slice(0, 255)}: ${error.message.replace(/: take one back.*/, '')}`
       if (!isTentative) this.#session.warn('mqtt-limit', text, `values of ${name}`)
       // Delete the old value, which would otherwise look current.
-      if (this.lyre.ownValues().some((own) => own.key === key))
-        ownSenderOf(this.lyre).set(key, undefined)
+      if (this.lyre.ownValues().some((own) => own.key === key)) this.lyre.set(key, undefined)
       return false
     }
   }
@@ -131,12 +131,12 @@ export class ProxyNode {
   /** Deletes its `keepMs` values, which would outlive its exit. */
   takeBackKept(): void {
     for (const { key, keepMs } of this.lyre.ownValues())
-      if (keepMs > 0) ownSenderOf(this.lyre).set(key, undefined)
+      if (keepMs > 0) this.lyre.set(key, undefined)
   }
 
   /** Shouts at once, or when the proxy has met its peers. */
   shout(shout: Shout): void {
-    if (this.#state === 'ready') ownSenderOf(this.lyre).shout(shout.group, shout.content)
+    if (this.#state === 'ready') this.lyre.shout(shout.group, shout.content)
     else this.#proxies.held.add(this.name, shout)
   }
 
@@ -150,7 +150,7 @@ export class ProxyNode {
     this.#wait.close()
     for (const { group, content } of this.#proxies.held.take(this.name)) {
       try {
-        ownSenderOf(this.lyre).shout(group, content)
+        this.lyre.shout(group, content)
       } catch (error) {
         const text = `a shout of ${this.name} was dropped: ${(error as Error).message}`
         this.#session.warn('mqtt-dropped', text, `shouts of ${this.name}`)

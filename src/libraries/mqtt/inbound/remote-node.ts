@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../../protocol/base/bytes.ts'
 import type { NodeInfo } from '../../../../protocol/mqtt/payloads.ts'
 import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
-import { ownSenderOf, UsageError } from '../../kit.ts'
+import { UsageError } from '../../kit.ts'
 import { CallError, callContext, defineService, type Serving, serve } from '../../services/index.ts'
 import type { Following, Session } from '../session.ts'
 import type { ProxyNode } from './proxy-node.ts'
@@ -60,7 +60,7 @@ export class RemoteNode {
   update({ groups, methods }: NodeInfo): void {
     const { lyre } = this.proxy
     for (const group of this.#session.settings.groups) {
-      if (groups.includes(group)) ownSenderOf(lyre).join(group)
+      if (groups.includes(group)) lyre.join(group)
       else lyre.leave(group)
     }
     for (const [service, served] of this.#services) {

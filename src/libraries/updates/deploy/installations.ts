@@ -9,7 +9,7 @@ import {
   readInstallation,
 } from '../../../../protocol/updates/facts.ts'
 import { checkGroup, filesOf } from '../../files/hub.ts'
-import { type FindOptions, type Found, knownValues, type Lyre, ownSenderOf } from '../../kit.ts'
+import { type FindOptions, type Found, knownValues, type Lyre } from '../../kit.ts'
 import { isCalled } from './rollout-table.ts'
 
 /** The installation of an application on one machine. */
@@ -34,7 +34,7 @@ export async function searchInstallations(
   options: FindOptions,
 ): Promise<Found<Installation>> {
   checkGroup(group)
-  ownSenderOf(lyre).join(group)
+  lyre.join(group)
   const unsubscribe = lyre.want(['lyre/files/installation-*', 'lyre/files/packages-*'])
   try {
     const found = await lyre.findValues('lyre/files/packages-*', options)

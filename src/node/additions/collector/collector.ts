@@ -256,7 +256,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
 
     try {
       const networkKey = membership.lendKey() ?? false
-      const lyre = this.#createLyre({ ...this.#node, headers, networkKey })
+      const lyre = this.#createLyre({ ...this.#node, headers, networkKey, isInternal: true })
       this.#session = { lyre, receiver, timer }
       receiver.attach(LogChannel.of(lyre) as LogChannel, { keeps: this.#keeps })
       lyre.beforeStop(() => receiver.finish())

@@ -17,7 +17,6 @@ import {
 import { withoutOwnSecrets } from '../../../base/secret-redaction.ts'
 import { PairingError, TimeoutError } from '../../../errors.ts'
 import type { Lyre } from '../../lyre.ts'
-import { ownSenderOf } from '../../own-sender.ts'
 
 /** The node of one side of a pairing. */
 export interface PairingSide {
@@ -68,7 +67,7 @@ export class AdmissionConversation {
   }
 
   sendPairing(type: PairingMessage['type'], ...parts: readonly Uint8Array[]): void {
-    ownSenderOf(this.#node.lyre).whisper(this.#peer, encodePairing(type, ...parts))
+    this.#node.lyre.whisper(this.#peer, encodePairing(type, ...parts))
   }
 
   /**

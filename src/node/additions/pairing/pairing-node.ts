@@ -4,7 +4,6 @@
 import type { Uuid } from '../../../../protocol/base/bytes.ts'
 import type { Host, Timer } from '../../../host/host.ts'
 import type { Lyre } from '../../lyre.ts'
-import { ownSenderOf } from '../../own-sender.ts'
 
 interface Whisper {
   readonly type: 'whisper'
@@ -79,7 +78,7 @@ export class PairingNode<Effect extends { readonly type: string }> {
     for (;;) {
       const effect = this.#machine.pollEffect()
       if (effect === undefined) break
-      if (isWhisper(effect)) ownSenderOf(this.#lyre).whisper(effect.to, effect.content)
+      if (isWhisper(effect)) this.#lyre.whisper(effect.to, effect.content)
       else this.#act(effect)
     }
     if (!this.#isOver) this.#timer.set(this.#machine.pollTimeout())

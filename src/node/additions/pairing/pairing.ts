@@ -506,7 +506,14 @@ export async function createPairingNode(
 ): Promise<{ readonly lyre: Lyre; readonly host: Host; readonly ciphers: Ciphers }> {
   const name = pairingName(host.random(2))
   const network = { interface: wanted, beaconPort, mailboxPort, scan, seeds }
-  const lyre = createLyre({ name, networkKey: false, ...network, lonelyAfterMs: 0, ...more })
+  const lyre = createLyre({
+    name,
+    networkKey: false,
+    ...network,
+    lonelyAfterMs: 0,
+    isInternal: true,
+    ...more,
+  })
   return { lyre, host, ciphers: await host.ciphers() }
 }
 

@@ -13,7 +13,7 @@ import {
   type Machine,
   portOwnerOf,
 } from '../../../../cli/subcommands/doctor/machine-facts.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
@@ -46,9 +46,9 @@ async function node({ alone = true, loopback = false } = {}) {
   if (lo === undefined) throw new Error('the world has loopback')
   const eth0 = { ...lo, name: 'eth0', address: '10.1.0.1', netmask: '255.255.0.0', loopback: false }
   if (!loopback) world.interfaces = [eth0, { ...eth0, name: 'wlan0', address: '10.2.0.1' }]
-  const lyre = new Lyre({}, world.host())
+  const lyre = instantNode({}, world.host())
   await lyre.start()
-  if (!alone) await new Lyre({}, world.host()).start()
+  if (!alone) await instantNode({}, world.host()).start()
   await world.advance(2_000)
   return lyre.diagnostics()
 }

@@ -552,14 +552,3 @@ t.test('a new epoch has no written messages, also before its HELLO leaves', asyn
   mailbox.begin(HELLO)
   t.equal(mailbox.writtenCount, 0)
 })
-
-t.test('a watch of the queue ends when its message leaves, whatever comes later', async (t) => {
-  const { mailbox } = create()
-  mailbox.open()
-  mailbox.push(whisper('watched'))
-  const isWaiting = mailbox.watchQueue()
-  t.ok(isWaiting())
-  poll(mailbox)
-  mailbox.push(whisper('later'))
-  t.notOk(isWaiting())
-})

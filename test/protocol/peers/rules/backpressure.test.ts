@@ -1,6 +1,7 @@
 // Who waits for a busy link: the turns of senders, the policy keep-latest, and long queues.
 
 import t from 'tap'
+import { BEHIND_GROUP } from '../../../../protocol/channels/channels.ts'
 import { Machine, uuidOf } from '../../../support/harmony.ts'
 
 const PEER = uuidOf(1)
@@ -220,18 +221,18 @@ t.test(
     for (const bytes of [100_001, 100_002, 100_003, 100_004]) {
       counts.push(shout(machine, bytes))
       const lines = sent(machine)
-      t.strictSame(lines, bytes < 100_003 ? [`1:${bytes}`, `2:${bytes}`] : [`2:${bytes}`])
+      t.strictSame(lines, bytes < 100_002 ? [`1:${bytes}`, `2:${bytes}`] : [`2:${bytes}`])
       confirm(machine, 2)
     }
     t.strictSame(counts, [2, 2, 2, 2])
-    t.match(machine.harmony.messages(), { sent: 8, waiting: 1, waitingBytes: 100_004, dropped: 1 })
+    t.match(machine.harmony.messages(), { sent: 8, waiting: 1, waitingBytes: 100_004, dropped: 2 })
 
     whisper(machine, 5)
     t.strictSame(sent(machine), ['1:5'], 'another message overtakes it')
     confirm(machine)
     t.strictSame(sent(machine), ['1:100004'])
-    t.match(machine.harmony.messages(), { sent: 9, waiting: 0, waitingBytes: 0, dropped: 1 })
-    t.equal(machine.count('keep-latest'), 1)
+    t.match(machine.harmony.messages(), { sent: 9, waiting: 0, waitingBytes: 0, dropped: 2 })
+    t.equal(machine.count('keep-latest'), 2)
   },
 )
 
@@ -328,12 +329,11 @@ t.test(
 t.test('a shout that has waited is a last message like any other (links.md 6.4)', async (t) => {
   for (const leave of [confirm, ({ harmony }) => harmony.lastDeliveries.sendWaitingShouts()]) {
     const machine = withMembers()
-    const tag = {}
-    shout(machine, 200_000)
-    machine.harmony.shout('CAMERA', [new Uint8Array(7)], machine.now, tag)
+    for (const bytes of [200_000, 7]) shout(machine, bytes)
     sent(machine)
     leave(machine)
-    t.equal(machine.harmony.lastDeliveries.watchUnconfirmed()()[0].tag, tag)
+    const [awaited] = machine.harmony.lastDeliveries.requestConfirmations().awaited()
+    t.match(awaited, { name: 'p1', isRecipient: false })
   }
 })
 
@@ -463,3 +463,73 @@ t.test(
     t.strictSame(machine.say(-1, { type: 'ping' }), ['send 1 ping-ok 3'])
   },
 )
+
+/** A peer says whether its program is behind. */
+function report(machine, peer, isBehind) {
+  const content = [Uint8Array.of(Number(isBehind))]
+  return machine.say(-peer, { type: 'shout', group: BEHIND_GROUP, content })
+}
+
+t.test(
+  'a program waits for a peer that is behind, and libraries do not (links.md 8.2)',
+  async (t) => {
+    const machine = withMembers()
+    const { harmony } = machine
+    const seen = () => [
+      harmony.congested(undefined, undefined),
+      harmony.congested(PEER, undefined),
+      harmony.congested(uuidOf(2), undefined),
+      harmony.congested(undefined, 'SAMPLES'),
+    ]
+    report(machine, 1, true)
+    t.strictSame(seen(), [true, true, false, true])
+    t.equal(harmony.mustWait(PEER, 'calls'), false)
+    report(machine, 1, false)
+    t.strictSame(seen(), [false, false, false, false])
+  },
+)
+
+t.test(
+  'a node that is behind tells each sender once, and waits for none (links.md 8.1)',
+  async (t) => {
+    const machine = withMembers()
+    const { harmony } = machine
+    report(machine, 1, true)
+    for (let count = 0; count < 3; count++) harmony.reportBehind(PEER, machine.now)
+    t.strictSame(sent(machine), ['1:1'])
+    t.equal(harmony.congested(PEER, undefined), false)
+
+    harmony.reportCaughtUp(machine.now)
+    t.strictSame(sent(machine), ['1:1'])
+    t.equal(harmony.congested(PEER, undefined), true)
+  },
+)
+
+t.test(
+  'an observer gets shouts, but neither counts nor slows anybody (harmony.md 7.16)',
+  async (t) => {
+    const machine = new Machine({ limits: { queueMessagesMax: 8 } })
+    machine.enterLyre(1, {
+      groups: ['A'],
+      headers: { 'lyre-visitor': 'yes', 'lyre-observer': 'yes' },
+    })
+    t.equal(shout(machine, 3, 'A'), 0)
+    t.strictSame(sent(machine), ['1:3'])
+
+    machine.stalled.add(1)
+    for (let count = 0; count < 20; count++) shout(machine, 3, 'A')
+    t.equal(machine.harmony.congested(undefined, 'A'), false)
+    t.equal(machine.harmony.peerCount(), 1, 'it misses shouts, and is not dropped')
+  },
+)
+
+t.test('a message that would overflow a queue names its peer (harmony.md 7.17)', async (t) => {
+  const machine = withMembers({ limits: { queueBytesMax: 100_000 } })
+  const content = [new Uint8Array(60_000)]
+  const endangered = (group) =>
+    machine.harmony.endangeredBy(content, undefined, group).map(({ name }) => name)
+  machine.stalled.add(1)
+  t.strictSame(endangered('SAMPLES'), [])
+  for (let count = 0; count < 2; count++) whisper(machine, 60_000)
+  t.strictSame([endangered('SAMPLES'), endangered('CAMERA')], [['p1'], []])
+})

@@ -6,7 +6,8 @@ import { wholeList } from '../../../support/list-patterns.ts'
 import { playFile, writeProject } from './without-node.ts'
 
 t.test('a loop whose rounds still fail after the calm is a warning', async (t) => {
-  const main = `import { startLyre } from 'lyre'; const lyre = await startLyre(); let count = 0
+  const main = `import { startLyre } from 'lyre'; const lyre = await startLyre({ searchMs: 0 })
+    let count = 0
     lyre.every(100, () => { if (++count < Number(process.argv[2])) throw new TypeError('no probe') })`
   const file = writeProject(t, main)
   const env = { LYRE_INTERFACE: 'eth0' }

@@ -6,9 +6,10 @@ import { TimeoutError } from '../../../../src/errors.ts'
 import type { Offer } from '../../../../src/libraries/files/offer.ts'
 import { watchOffers } from '../../../../src/libraries/files/offer-watcher.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import type { Lyre } from '../../../../src/node/lyre.ts'
 import { LibraryListeners } from '../../../../src/node/reporting/library-listeners.ts'
 import { failure } from '../../../support/files.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 import { World } from '../../../support/world.ts'
@@ -87,8 +88,8 @@ t.test('a fetch or list with a signal leaves nothing in the signal or the node',
 
 t.test('nodes that stop during a fetch leave no timer', async (t) => {
   const world = new World()
-  const ada = new Lyre({}, world.host())
-  const bob = new Lyre({}, world.host())
+  const ada = instantNode({}, world.host())
+  const bob = instantNode({}, world.host())
   await Promise.all([ada.start(), bob.start()])
   const theirs = new MemoryDisk({ '/a': new Uint8Array(3 * MIB) })
   void new Share(theirs, ada, { group: 'G', paths: ['/a'] }).open()

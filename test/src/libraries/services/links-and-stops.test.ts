@@ -1,5 +1,6 @@
 /** Calls on slow links, and while their server stops. */
 
+import { once } from 'node:events'
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
@@ -19,6 +20,7 @@ const IDLE = { print() {}, count() {} }
 const pause = (lyre, ms) => new Promise((resolve) => lyre.clock.schedule(ms, resolve))
 const outcome = (answer) => answer.catch(({ code }) => code)
 const never = () => new Promise(() => {})
+const untilAborted = () => once(new EventTarget(), 'never', { signal: callContext().signal })
 
 /** A kiosk, and two nodes of which the first serves. */
 async function meet(t, handlersOf, links = {}) {
@@ -92,32 +94,43 @@ t.test('all() does not wait for a server that has refused it at its stop', async
 })
 
 t.test(
-  'a stop aborts streams at once, and other calls after lingerMs (calls.md 8.3)',
+  'a stop aborts streams at once and calls after 1 s, and waits 30 s for them (calls.md 8.3)',
   async (t) => {
     const events = []
     const hang = (name) => {
       callContext().signal.addEventListener('abort', () => events.push(`${name} aborted`))
       return never()
     }
-    const { simulation, first, remote, finish } = await meet(t, () => ({
+    const { simulation, kiosk, first, remote, finish } = await meet(t, () => ({
       book: () => hang('call'),
       async *watch() {
         yield hang('stream')
       },
     }))
     first.on('stop', () => events.push('stop')).on('warning', ({ code }) => events.push(code))
-    const answer = outcome(remote.book())
+    const answer = outcome(use(kiosk, till, { timeoutMs: 50_000 }).book())
     const value = outcome(remote.watch()[Symbol.asyncIterator]().next())
     await simulation.run(200)
 
-    void first.stop()
+    const beganAt = simulation.now
+    const stopped = first.stop()
     t.same(await finish(value), ['exit'])
     t.same(events, ['stream aborted'])
     await simulation.run(1_000)
     t.same(events, ['stream aborted', 'call aborted', 'stop'])
-    t.same(await finish(answer), ['exit'])
+    t.same(await finish(answer, stopped), ['exit', undefined])
+    t.equal(Math.round((simulation.now - beganAt) / 1_000), 31)
   },
 )
+
+t.test('a handler that outlasts the event stop still answers (calls.md 8.3)', async (t) => {
+  const { simulation, kiosk, first, finish } = await meet(t, (lyre) => ({
+    book: () => pause(lyre, 5_000).then(() => 'receipt'),
+  }))
+  const answer = outcome(use(kiosk, till).book())
+  await simulation.run(200)
+  t.same(await finish(answer, first.stop()), ['receipt', undefined])
+})
 
 t.test('a handler that awaits stop() does not delay it', async (t) => {
   const handlersOf = (lyre) => ({
@@ -171,7 +184,9 @@ t.test('a handler that finishes during a stop can still use its map', async (t) 
 })
 
 t.test('a cut idempotent call of any age runs elsewhere, ahead of the next one', async (t) => {
-  const { simulation, kiosk, first, second, finish } = await meet(t, () => ({ count: never }))
+  const { simulation, kiosk, first, second, finish } = await meet(t, () => ({
+    count: untilAborted,
+  }))
   const remote = use(kiosk, till, { timeoutMs: 80_000 })
   const answers = [outcome(remote.count()), outcome(remote.count())]
   await simulation.run(55_000)

@@ -1,6 +1,6 @@
 /** Methods with oneAtATime whose calls are cancelled or read slowly, between simulated nodes. */
 
-import { EventEmitter, on } from 'node:events'
+import { EventEmitter, on, once } from 'node:events'
 import { Readable } from 'node:stream'
 import t from 'tap'
 import { HandlerStream } from '../../../../src/libraries/services/handler-stream.ts'
@@ -118,7 +118,10 @@ t.test('stop() aborts an idempotent handler, and its call runs again after start
   const { simulation, hall, ada } = await start(t, () => {})
   const lamp = defineService('lamp', { level: { idempotent: true } })
   const signals = []
-  const level = () => (signals.push(callContext().signal) === 1 ? new Promise(() => {}) : 7)
+  const level = () => {
+    const { signal } = callContext()
+    return signals.push(signal) === 1 ? once(new EventTarget(), 'never', { signal }) : 7
+  }
   serve(hall, lamp, { level })
   const answer = use(ada, lamp).level()
   await simulation.run(500)

@@ -122,18 +122,6 @@ const OWN_LINE = /\(at .*typed-group\.test\.ts:\d+:\d+\)$/
 const TRAPS = {
   'group-wildcard': ({ till }) => typedGroup(till, 'orders.*', ORDER).subscribe(() => {}),
   'date-as-string': ({ till }) => typedGroup(till, 'times', z.unknown()).shout([new Date(0)]),
-  async 'shout-early'({ simulation, warnings }) {
-    const late = simulation
-      .createLyre()
-      .on('warning', (one) => warnings.push(`${one.code}: ${one.text}`))
-    await late.start()
-    typedGroup(late, 'orders', ORDER).shout({ id: 1 })
-  },
-  async 'work-unsent'({ simulation, till, kitchen, shout }) {
-    simulation.pause(kitchen)
-    shout({ id: 1 })
-    await simulation.runUntil(till.stop())
-  },
 }
 for (const [code, act] of Object.entries(TRAPS)) {
   t.test(`${code} comes with the line of the program`, async (t) => {

@@ -5,7 +5,7 @@ import type { Trace } from '../../../../protocol/peers/effects.ts'
 import { NetworkError } from '../../../../src/errors.ts'
 import type { NetworkInterface } from '../../../../src/host/host.ts'
 import { AddressWatcher } from '../../../../src/node/discovery/address-watcher.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
@@ -271,8 +271,10 @@ t.test('an unreadable list of interfaces is counted, without effect', async (t) 
 t.test('a node with an address starts even if interfaces cannot be listed', async (t) => {
   const world = new World()
   world.interfacesError = new NetworkError('EAFNOSUPPORT')
-  await t.rejects(new Lyre({}, world.host()).start(), { message: /EAFNOSUPPORT: name an address/ })
-  const lyre = new Lyre({ interface: '127.0.0.1' }, world.host())
+  await t.rejects(instantNode({}, world.host()).start(), {
+    message: /EAFNOSUPPORT: name an address/,
+  })
+  const lyre = instantNode({ interface: '127.0.0.1' }, world.host())
   await lyre.start()
   t.match(lyre.endpoint, /^tcp:\/\/127\.0\.0\.1:/)
   await lyre.stop()
@@ -281,12 +283,12 @@ t.test('a node with an address starts even if interfaces cannot be listed', asyn
 t.test('a node uses loopback only while a program is there', async (t) => {
   const world = new World()
   world.interfaces = [LO, ETH, interfaceOf('docker0', '172.17.0.1')]
-  const alice = new Lyre({ name: 'alice' }, world.host())
+  const alice = instantNode({ name: 'alice' }, world.host())
   const used = () => alice.diagnostics().interface?.chosen.map(({ name }) => name)
   await alice.start()
   await world.advance(10_000)
   t.strictSame(used(), ['eth0'])
-  const bob = new Lyre({ name: 'bob', interface: '127.0.0.1' }, world.host())
+  const bob = instantNode({ name: 'bob', interface: '127.0.0.1' }, world.host())
   await bob.start()
   await world.advance(1_500)
   t.match(alice.peers(), wholeList([{ name: 'bob' }]))
@@ -301,12 +303,12 @@ t.test('a node uses loopback only while a program is there', async (t) => {
 t.test('a node finds a container on a network created later', async (t) => {
   const world = new World()
   world.interfaces = [LO, ETH]
-  const alice = new Lyre({ name: 'alice' }, world.host())
+  const alice = instantNode({ name: 'alice' }, world.host())
   await alice.start()
   await world.advance(10_000)
   world.interfaces = [LO, ETH, interfaceOf('br-0123456789ab', '172.18.0.1')]
   await world.advance(2_000)
-  const bob = new Lyre({ name: 'bob', interface: '172.18.0.1' }, world.host())
+  const bob = instantNode({ name: 'bob', interface: '172.18.0.1' }, world.host())
   await bob.start()
   await world.advance(1_500)
   t.match(alice.peers(), wholeList([{ name: 'bob' }]))
@@ -315,7 +317,7 @@ t.test('a node finds a container on a network created later', async (t) => {
 
 t.test('the error for an interface that is not up names awaitInterface', async (t) => {
   for (const wanted of ['wlan0', 'wl*', '10.0.1.1', '10.0.1.0/24']) {
-    await t.rejects(new Lyre({ interface: wanted }, new World().host()).start(), {
+    await t.rejects(instantNode({ interface: wanted }, new World().host()).start(), {
       name: 'UsageError',
       message: /this machine has lo .* not up yet.* awaitInterface: true \(--await-interface\)/,
     })
@@ -326,7 +328,7 @@ t.test('the error for an interface that is not up names awaitInterface', async (
 function waiting() {
   const world = new World()
   const warnings: string[] = []
-  const lyre = new Lyre({ interface: 'wlan0', awaitInterface: true }, world.host())
+  const lyre = instantNode({ interface: 'wlan0', awaitInterface: true }, world.host())
   lyre.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
   return { world, lyre, warnings }
 }
@@ -383,8 +385,8 @@ async function pair() {
   const world = new World()
   const traces: Trace[] = []
   const trace = (told: Trace) => traces.push(told)
-  const alice = new Lyre({ name: 'alice', trace, mdns: true }, world.host())
-  const bob = new Lyre({ name: 'bob' }, world.host())
+  const alice = instantNode({ name: 'alice', trace, mdns: true }, world.host())
+  const bob = instantNode({ name: 'bob' }, world.host())
   const told: string[] = []
   for (const lyre of [alice, bob]) {
     for (const type of ['evasive', 'silent', 'exit'] as const) {
@@ -435,7 +437,7 @@ for (const [way, ours, theirs] of [
   t.test(`a node without any interface starts, warns, and joins later by ${way}`, async (t) => {
     const world = new World()
     world.interfaces = []
-    const alice = new Lyre({ name: 'alice', ...ours }, world.host())
+    const alice = instantNode({ name: 'alice', ...ours }, world.host())
     const warnings = []
     alice.on('warning', ({ code }) => warnings.push(code))
     await alice.start()
@@ -447,7 +449,7 @@ for (const [way, ours, theirs] of [
     t.match(alice.diagnostics(), { state: 'started', endpoint: 'tcp://0.0.0.0:0' })
     t.ok(alice.metrics())
     world.interfaces = [ETH]
-    const bob = new Lyre({ name: 'bob', ...theirs }, world.host())
+    const bob = instantNode({ name: 'bob', ...theirs }, world.host())
     await bob.start()
     await world.advance(4_000)
     t.match(alice.endpoint, 'tcp://10.0.0.1:')

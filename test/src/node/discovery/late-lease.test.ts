@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { NetworkError } from '../../../../src/errors.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
@@ -22,7 +22,7 @@ function createMachine() {
   give('169.254.7.1', '255.255.0.0')
   return {
     world,
-    node: (options) => new Lyre(options, { ...host, streams: { ...host.streams, listen } }),
+    node: (options) => instantNode(options, { ...host, streams: { ...host.streams, listen } }),
     lease: () => give('10.9.0.1', '255.255.255.0'),
   }
 }

@@ -1,12 +1,13 @@
 import t from 'tap'
 import type { SeedDiagnostics } from '../../../../protocol/discovery/seeds.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import type { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
 function node(world: World, options: LyreOptions): Lyre {
-  return new Lyre({ beacon: false, ...options }, world.host())
+  return instantNode({ beacon: false, ...options }, world.host())
 }
 
 /** A node at a fixed port, to be used as a seed. */
@@ -70,7 +71,7 @@ t.test('names that get no answer are looked up one at a time', async (t) => {
     throw new Error('the name server is silent')
   }
   const seeds = ['a', 'b', 'c'].map((name) => `tcp://${name}:4000`)
-  await new Lyre({ beacon: false, seeds }, { ...host, resolve }).start()
+  await instantNode({ beacon: false, seeds }, { ...host, resolve }).start()
   const counts = []
   for (const _ of [1, 2, 3]) {
     await world.advance(8_000)
@@ -85,7 +86,7 @@ t.test('a lookup that ends after stop() is ignored', async (t) => {
   const host = world.host()
   let answer: (addresses: readonly string[]) => void = () => {}
   const resolve = () => new Promise<readonly string[]>((found) => (answer = found))
-  const alice = new Lyre({ beacon: false, seeds: 'tcp://bob:4000' }, { ...host, resolve })
+  const alice = instantNode({ beacon: false, seeds: 'tcp://bob:4000' }, { ...host, resolve })
   await alice.start()
   await world.settle()
   await Promise.all([alice.stop(), world.advance(10)])

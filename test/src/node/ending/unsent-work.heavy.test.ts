@@ -96,7 +96,7 @@ async function begin(t, take = () => {}, level = 'info') {
   const owner = simulation.createLyre()
   const host = Object.assign(owner.host, { watchEnd: (watcher) => watchers.push(watcher) })
   const lyre = new Lyre(
-    { state: 'sensor', want: [], log: { level } },
+    { state: 'sensor', want: [], log: { level }, searchMs: 0 },
     host,
     internalsOf(owner).hooks,
   )

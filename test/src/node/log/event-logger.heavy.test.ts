@@ -8,10 +8,11 @@ import { EventLogger, type EventLoggerOptions } from '../../../../src/node/log/e
 import type { Status } from '../../../../src/node/log/health-logger.ts'
 import { LogReceiver } from '../../../../src/node/log/log-receiver.ts'
 import type { Observation } from '../../../../src/node/log/recorder.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import type { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
 import { Problems } from '../../../../src/node/reporting/problems.ts'
 import { Meter } from '../../../../src/node/status/meter.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { linesOf, recordsOf } from '../../../support/log-records.ts'
 import { AT, collectorAt, PORT, receiverOf } from '../../../support/log-world.ts'
@@ -33,8 +34,8 @@ async function stopped(world: World, lyre: Lyre): Promise<void> {
 t.test('a collector gets the events of a node from start to stop', async (t) => {
   const world = new World()
   const { events } = await receiverOf(world)
-  const alice = new Lyre({ name: 'alice', ...COLLECTOR }, world.host())
-  const bob = new Lyre({ name: 'bob', ...INFO }, world.host())
+  const alice = instantNode({ name: 'alice', ...COLLECTOR }, world.host())
+  const bob = instantNode({ name: 'bob', ...INFO }, world.host())
   bob.join('EARLY')
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
@@ -87,8 +88,8 @@ t.test('a collector gets the events of a node from start to stop', async (t) => 
 t.test('a changed level applies to connected collectors at once', async (t) => {
   const world = new World()
   const { events } = await receiverOf(world)
-  const alice = new Lyre({ name: 'alice', ...COLLECTOR }, world.host())
-  const bob = new Lyre({ name: 'bob' }, world.host())
+  const alice = instantNode({ name: 'alice', ...COLLECTOR }, world.host())
+  const bob = instantNode({ name: 'bob' }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
 
@@ -119,8 +120,8 @@ t.test('a changed level applies to connected collectors at once', async (t) => {
 t.test('records logged while a node is stopped are sent after its start', async (t) => {
   const world = new World()
   const { events } = await receiverOf(world)
-  const alice = new Lyre({ name: 'alice', ...COLLECTOR }, world.host())
-  const bob = new Lyre({ name: 'bob', log: { level: 'error' } }, world.host())
+  const alice = instantNode({ name: 'alice', ...COLLECTOR }, world.host())
+  const bob = instantNode({ name: 'bob', log: { level: 'error' } }, world.host())
   bob.log('error', 'before')
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
@@ -145,22 +146,22 @@ t.test('records logged while a node is stopped are sent after its start', async 
 })
 
 t.test('invalid arguments are a UsageError, and odd values are converted', async (t) => {
-  const lyre = new Lyre({ log: { level: 'debug' } }, new World().host())
+  const lyre = instantNode({ log: { level: 'debug' } }, new World().host())
   const circle: { self?: unknown } = {}
   circle.self = circle
   lyre.log('info', 'x'.repeat(100_000), circle)
   t.equal(lyre.diagnostics().log.records, 1)
 
   for (const log of ['info', { level: 'loud' }, { publish: 1 }, { levels: 'info' }]) {
-    t.throws(() => new Lyre({ log } as LyreOptions, new World().host()), { name: 'UsageError' })
+    t.throws(() => instantNode({ log } as LyreOptions, new World().host()), { name: 'UsageError' })
   }
 })
 
 t.test('a header with the address of another host is ignored', async (t) => {
   const world = new World()
-  const bob = new Lyre({ name: 'bob', ...INFO }, world.host())
+  const bob = instantNode({ name: 'bob', ...INFO }, world.host())
   const headers = { 'X-ZRELOG': 'tcp://10.9.9.9:22' }
-  const mallory = new Lyre({ name: 'mallory', headers }, world.host())
+  const mallory = instantNode({ name: 'mallory', headers }, world.host())
   await Promise.all([bob.start(), mallory.start()])
   await world.advance(1_000)
   t.equal(bob.peers().length, 1)
@@ -171,8 +172,8 @@ t.test('a header with the address of another host is ignored', async (t) => {
 t.test('a collector that left is forgotten and not dialled', async (t) => {
   const world = new World()
   const { receiver } = await receiverOf(world)
-  const alice = new Lyre({ name: 'alice', ...COLLECTOR }, world.host())
-  const bob = new Lyre({ name: 'bob', ...INFO }, world.host())
+  const alice = instantNode({ name: 'alice', ...COLLECTOR }, world.host())
+  const bob = instantNode({ name: 'bob', ...INFO }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
   t.equal(receiver.diagnostics().nodes.length, 1)
@@ -187,9 +188,9 @@ t.test('a diagnostics channel gets all events at any level', async (t) => {
   const said: Observation[] = []
   for (const event of ['enter', 'text', 'trace']) world.channels.set(`lyre:${event}`, said)
   await receiverOf(world)
-  const alice = new Lyre({ name: 'alice', ...COLLECTOR }, world.host())
+  const alice = instantNode({ name: 'alice', ...COLLECTOR }, world.host())
   const quiet = { level: 'info', publish: false } as const
-  const bob = new Lyre({ name: 'bob', log: quiet }, world.host())
+  const bob = instantNode({ name: 'bob', log: quiet }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
 
@@ -223,8 +224,8 @@ t.test('an aborted signal ends a stop that waits for a collector', async (t) => 
   for (const aborted of ['before', 'meanwhile', 'never'] as const) {
     const world = new World()
     const raws = await collectorAt(world)
-    const alice = new Lyre({ name: 'alice', ...COLLECTOR }, world.host())
-    const bob = new Lyre({ name: 'bob', ...INFO }, world.host())
+    const alice = instantNode({ name: 'alice', ...COLLECTOR }, world.host())
+    const bob = instantNode({ name: 'bob', ...INFO }, world.host())
     await Promise.all([alice.start(), bob.start()])
     await world.advance(1_000)
 
@@ -251,7 +252,7 @@ t.test('an aborted signal ends a stop that waits for a collector', async (t) => 
 
 t.test('a collector that comes later gets the failed start', async (t) => {
   const world = new World()
-  const lyre = new Lyre({ interface: 'eth9', ...INFO }, world.host())
+  const lyre = instantNode({ interface: 'eth9', ...INFO }, world.host())
   await t.rejects(lyre.start())
   t.match(lyre.diagnostics().log, { records: 1, kept: 1 })
 })
@@ -536,7 +537,7 @@ t.test('a warning has its own event', async (t) => {
   const world = new World()
   const said: Observation[] = []
   world.channels.set('lyre:warning', said)
-  const bob = new Lyre({ name: 'bob', lonelyAfterMs: 2_000 }, world.host())
+  const bob = instantNode({ name: 'bob', lonelyAfterMs: 2_000 }, world.host())
   await bob.start()
   await world.advance(3_000)
   t.match(
@@ -552,7 +553,7 @@ t.test('a collector gets its own records, to the last (log.md 5.9)', async (t) =
     const world = new World()
     const { events } = await receiverOf(world)
     const headers = { 'X-ZRELOG': header }
-    const alice = new Lyre({ name: 'alice', headers, ...INFO }, world.host())
+    const alice = instantNode({ name: 'alice', headers, ...INFO }, world.host())
     alice.log('info', 'before')
     await alice.start()
     await world.advance(1_000)
@@ -564,7 +565,7 @@ t.test('a collector gets its own records, to the last (log.md 5.9)', async (t) =
   }
   const world = new World()
   const headers = { 'X-ZRELOG': 'nowhere' }
-  const alice = new Lyre({ name: 'alice', headers, ...INFO }, world.host())
+  const alice = instantNode({ name: 'alice', headers, ...INFO }, world.host())
   await alice.start()
   t.match(alice.diagnostics().log, { collectors: { length: 0 }, counters: { 'header-refused': 1 } })
   await stopped(world, alice)
@@ -590,8 +591,8 @@ t.test('a collector finds its own node after its address changed', async (t) => 
 t.test('level off closes the connections and keeps the records (log.md 5.8)', async (t) => {
   const world = new World()
   const first = await receiverOf(world)
-  const alice = new Lyre({ name: 'alice', ...COLLECTOR }, world.host())
-  const bob = new Lyre({ name: 'bob', log: { level: 'error' } }, world.host())
+  const alice = instantNode({ name: 'alice', ...COLLECTOR }, world.host())
+  const bob = instantNode({ name: 'bob', log: { level: 'error' } }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
 
@@ -608,7 +609,7 @@ t.test('level off closes the connections and keeps the records (log.md 5.8)', as
 
   await Promise.all([world.settle(), first.receiver.stop()])
   const second = await receiverOf(world)
-  const carl = new Lyre({ name: 'carl', ...COLLECTOR }, world.host())
+  const carl = instantNode({ name: 'carl', ...COLLECTOR }, world.host())
   await carl.start()
   await world.advance(10_000)
   t.strictSame(second.events, [], 'nothing leaves')

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap'
 import { LOG_TEXT_BYTES_MAX, type LogRecordV2 } from '../../../../protocol/log/log.ts'
 import { hideOwnSecrets } from '../../../../src/base/secret-redaction.ts'
 import type { Observation } from '../../../../src/node/log/recorder.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { PORT, receiverOf } from '../../../support/log-world.ts'
 import { World } from '../../../support/world.ts'
 
@@ -22,8 +22,8 @@ async function log(
   const observations: Observation[] = []
   world.channels.set('lyre:text', observations)
   const { events } = await receiverOf(world)
-  const desk = new Lyre({ headers: { 'X-ZRELOG': `tcp://*:${PORT}` } }, world.host())
-  const oven = new Lyre({ log: { level: 'error' } }, world.host())
+  const desk = instantNode({ headers: { 'X-ZRELOG': `tcp://*:${PORT}` } }, world.host())
+  const oven = instantNode({ log: { level: 'error' } }, world.host())
   t.teardown(() => Promise.all([desk.stop(), oven.stop(), world.advance(5_000)]))
   await Promise.all([desk.start(), oven.start()])
 

@@ -2,7 +2,7 @@ import t from 'tap'
 import type { ProcessEnd } from '../../../../src/host/host.ts'
 import type { Observation } from '../../../../src/node/log/recorder.ts'
 import { StreamBackpressure } from '../../../../src/node/log/stream-backpressure.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { PORT, receiverOf } from '../../../support/log-world.ts'
 import { World } from '../../../support/world.ts'
 
@@ -27,7 +27,7 @@ for (const end of ENDS) {
     })
 
     const headers = { 'X-ZRELOG': `tcp://*:${PORT}` }
-    const lyre = new Lyre({ headers, log: { level: 'info' } }, host)
+    const lyre = instantNode({ headers, log: { level: 'info' } }, host)
     await lyre.start()
     await world.advance(1_000)
 

@@ -70,7 +70,7 @@ t.test('unread events of any kind stay below eventBytesMax', async (t) => {
   const eventBytesMax = 4 * MIB
   const used = () => memory('heapUsed') + process.memoryUsage().arrayBuffers
   for (const [kind, { count, make }] of Object.entries(KINDS)) {
-    const stream = new EventStream({ eventsMax: count, eventBytesMax }, () => {})
+    const stream = new EventStream({ eventsMax: count, eventBytesMax }, undefined, () => {})
     const before = used()
     for (let index = 0; index < count; index++) stream.push(make(index))
     const grown = used() - before

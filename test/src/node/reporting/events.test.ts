@@ -38,7 +38,7 @@ async function read(stream: EventStream, count: number): Promise<string[]> {
 }
 
 t.test('events come in order, read before or after they happen', async (t) => {
-  const stream = new EventStream(LIMITS, () => {})
+  const stream = new EventStream(LIMITS, undefined, () => {})
   stream.push(join('A'))
   stream.push(join('B'))
   const reading = read(stream, 4)
@@ -49,7 +49,7 @@ t.test('events come in order, read before or after they happen', async (t) => {
 })
 
 t.test('several next() calls may wait, and each gets its own event', async (t) => {
-  const stream = new EventStream(LIMITS, () => {})
+  const stream = new EventStream(LIMITS, undefined, () => {})
   const waiting = [stream.next(), stream.next(), stream.next()]
   for (const group of ['A', 'B']) stream.push(join(group))
   stream.end()
@@ -61,7 +61,7 @@ t.test('several next() calls may wait, and each gets its own event', async (t) =
 })
 
 t.test('dropped events are counted by an overrun in their place', async (t) => {
-  const stream = new EventStream(LIMITS, () => {})
+  const stream = new EventStream(LIMITS, undefined, () => {})
   for (const group of ['A', 'B', 'C', 'D', 'E']) stream.push(join(group))
   t.strictSame(await read(stream, 2), ['join A', 'join B'])
   stream.push(join('F')) // There would be room, but this event would come before the gap.
@@ -71,7 +71,7 @@ t.test('dropped events are counted by an overrun in their place', async (t) => {
 })
 
 t.test('the bytes of content count, but one message always fits', async (t) => {
-  const stream = new EventStream(LIMITS, () => {})
+  const stream = new EventStream(LIMITS, undefined, () => {})
   stream.push(whisper(0.6 * MIB))
   stream.push(whisper(0.5 * MIB))
   stream.push(whisper(1))
@@ -84,7 +84,7 @@ t.test('the bytes of content count, but one message always fits', async (t) => {
 })
 
 t.test('the memory of live values counts', async (t) => {
-  const stream = new EventStream(LIMITS, () => {})
+  const stream = new EventStream(LIMITS, undefined, () => {})
   const text = 'x'.repeat(0.1 * MIB)
   const previous = { texts: [text, null], bytes: new Uint8Array(0.1 * MIB) }
   for (const value of [1, 2, 3, 4]) {
@@ -94,7 +94,7 @@ t.test('the memory of live values counts', async (t) => {
 })
 
 t.test('memory shared by several events is counted once', async (t) => {
-  const stream = new EventStream({ eventsMax: 1_000, eventBytesMax: MIB }, () => {})
+  const stream = new EventStream({ eventsMax: 1_000, eventBytesMax: MIB }, undefined, () => {})
   const octets = new ArrayBuffer(0.6 * MIB)
   const part = (offset: number): LyreEvent => {
     const content = [new Uint8Array(octets, offset, 1), new Uint8Array(octets, offset + 1, 1)]
@@ -110,7 +110,7 @@ t.test('memory shared by several events is counted once', async (t) => {
 })
 
 t.test('transferred memory is not counted after it was read', async (t) => {
-  const stream = new EventStream(LIMITS, () => {})
+  const stream = new EventStream(LIMITS, undefined, () => {})
   for (let round = 0; round < 5; round++) {
     const octets = new ArrayBuffer(0.6 * MIB)
     stream.push({ type: 'whisper', peer: PEER, content: [new Uint8Array(octets, 8, 8)] })
@@ -121,7 +121,7 @@ t.test('transferred memory is not counted after it was read', async (t) => {
 })
 
 t.test('an event that a reader waits for is never dropped', async (t) => {
-  const stream = new EventStream({ eventsMax: 1, eventBytesMax: 1 }, () => {})
+  const stream = new EventStream({ eventsMax: 1, eventBytesMax: 1 }, undefined, () => {})
   for (let index = 0; index < 10; index++) {
     const reading = read(stream, 1)
     stream.push(whisper(1_000))
@@ -131,7 +131,7 @@ t.test('an event that a reader waits for is never dropped', async (t) => {
 
 t.test('queued events and the overrun can be read after the end', async (t) => {
   let endCount = 0
-  const stream = new EventStream(LIMITS, () => endCount++)
+  const stream = new EventStream(LIMITS, undefined, () => endCount++)
   for (const group of ['A', 'B', 'C', 'D']) stream.push(join(group))
   stream.end()
   stream.end()
@@ -141,7 +141,7 @@ t.test('queued events and the overrun can be read after the end', async (t) => {
 
 t.test('leaving the loop ends its stream', async (t) => {
   let endCount = 0
-  const stream = new EventStream(LIMITS, () => endCount++)
+  const stream = new EventStream(LIMITS, undefined, () => endCount++)
   stream.push(join('A'))
   stream.push(join('B'))
   for await (const event of stream) {
@@ -150,14 +150,18 @@ t.test('leaving the loop ends its stream', async (t) => {
   }
   t.equal(endCount, 1)
   t.strictSame(await read(stream, 1), ['done'])
-  const waiting = new EventStream(LIMITS, () => {})
+  const waiting = new EventStream(LIMITS, undefined, () => {})
   const next = waiting.next()
   await waiting.return()
   t.equal((await next).done, true, 'who waits is released')
 })
 
 t.test('a long queue is read completely', async (t) => {
-  const stream = new EventStream({ eventsMax: 10_000, eventBytesMax: 10 * MIB }, () => {})
+  const stream = new EventStream(
+    { eventsMax: 10_000, eventBytesMax: 10 * MIB },
+    undefined,
+    () => {},
+  )
   const groups = Array.from({ length: 5_000 }, (_, index) => `join ${index}`)
   for (let index = 0; index < 5_000; index++) stream.push(join(String(index)))
   t.strictSame(await read(stream, 5_000), groups)

@@ -1,9 +1,9 @@
 /** Peers do not take the visitor that delivers a crash log for its program (log.md 8.5). */
 
 import t from 'tap'
-import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
 import { deliverEarlierRun } from '../../../../src/node/siblings/earlier-run-delivery.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { World } from '../../../support/world.ts'
 
 const VALVE: LyreOptions = { name: 'valve', state: '/valve', headers: { role: 'valve' } }
@@ -21,8 +21,8 @@ async function optionsOfVisitor(): Promise<LyreOptions> {
 /** Whether a hub finds a node with these options, in each way. */
 async function lookUp(options: LyreOptions): Promise<Record<string, boolean>> {
   const world = new World()
-  const hub = new Lyre({ name: 'hub' }, world.host())
-  const node = new Lyre(options, world.host())
+  const hub = instantNode({ name: 'hub' }, world.host())
+  const node = instantNode(options, world.host())
   await Promise.all([hub.start(), node.start()])
   await world.advance(2_000)
 

@@ -3,15 +3,16 @@ import { Simulation } from '../../../../sim/index.ts'
 import { UsageError } from '../../../../src/errors.ts'
 import { LOCK } from '../../../../src/host/disk/folder-lock.ts'
 import type { Observation } from '../../../../src/node/log/recorder.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import type { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
 const PATH = '/var/lib/robot'
 
 function node(world: World, options: LyreOptions = {}): Lyre {
-  return new Lyre({ name: 'robot', state: PATH, ...options }, world.host())
+  return instantNode({ name: 'robot', state: PATH, ...options }, world.host())
 }
 
 function locksOf(world: World): string[] {
@@ -52,9 +53,9 @@ t.test('a restarted node keeps its id, and counts its starts (harmony.md 9.1)', 
     problems: { length: 0 },
   })
 
-  const other = new Lyre({ state: '/else' }, world.host())
+  const other = instantNode({ state: '/else' }, world.host())
   t.not(other.stableId, first.stableId)
-  const none = new Lyre({}, world.host())
+  const none = instantNode({}, world.host())
   t.strictSame([none.stableId, none.headers, none.diagnostics().identity], [undefined, {}, null])
 })
 
@@ -86,7 +87,7 @@ t.test('the start event has the stable id', async (t) => {
   const said: Observation[] = []
   world.channels.set('lyre:start', said)
   const first = node(world)
-  const none = new Lyre({}, world.host())
+  const none = instantNode({}, world.host())
   for (const lyre of [first, none]) {
     await lyre.start()
     await stopped(world, lyre)
@@ -120,7 +121,7 @@ t.test('a node whose folder cannot be written keeps its identity, and warns once
     throw new UsageError('cannot write: EROFS', { cause: new Error('EROFS') })
   }
   const folder = (path) => ({ ...host.storage.folder(path), claim: refuse, write: refuse })
-  const lyre = new Lyre({ state: PATH }, { ...host, storage: { ...host.storage, folder } })
+  const lyre = instantNode({ state: PATH }, { ...host, storage: { ...host.storage, folder } })
   const warnings = []
   lyre.on('warning', (warning) => warnings.push(warning))
 
@@ -198,7 +199,7 @@ t.test('a damaged file is reported and replaced', async (t) => {
 t.test('known peers are dialled at the next start, and then seldom (harmony.md 8.7)', async (t) => {
   const world = new World()
   const options = { beacon: false, remember: true }
-  const bob = new Lyre({ name: 'bob', beacon: false, mailboxPort: 4_000 }, world.host())
+  const bob = instantNode({ name: 'bob', beacon: false, mailboxPort: 4_000 }, world.host())
   await bob.start()
   const alice = node(world, { ...options, seeds: 'tcp://127.0.0.1:4000' })
   await alice.start()
@@ -232,7 +233,7 @@ t.test('a peer with an id is remembered once, at its last endpoint', async (t) =
   const alice = node(world, { remember: true })
   await alice.start()
   for (const port of [4_000, 4_001]) {
-    const bob = new Lyre({ name: 'bob', state: '/bob', mailboxPort: port }, world.host())
+    const bob = instantNode({ name: 'bob', state: '/bob', mailboxPort: port }, world.host())
     await bob.start()
     await world.advance(2_000)
     t.match(alice.peerByStableId(bob.stableId ?? ''), { uuid: bob.uuid })
@@ -250,7 +251,7 @@ t.test('the 64 peers seen last are remembered', async (t) => {
   })
   world.disk.writeFile(`${PATH}/lyre-peers.json`, JSON.stringify({ lyre: 'peers', peers }))
   const alice = node(world, { remember: true })
-  const bob = new Lyre({ name: 'bob' }, world.host())
+  const bob = instantNode({ name: 'bob' }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(2_000)
   const names = alice.diagnostics().identity?.remembered?.map(({ name }) => name)
@@ -260,7 +261,7 @@ t.test('the 64 peers seen last are remembered', async (t) => {
 t.test('a full disk is reported, and the node continues', async (t) => {
   const world = new World()
   const alice = node(world, { remember: true })
-  const bob = new Lyre({ name: 'bob' }, world.host())
+  const bob = instantNode({ name: 'bob' }, world.host())
   await Promise.all([alice.start(), bob.start()])
   world.storageError = new Error('no space left')
   await world.advance(10_000)
@@ -270,7 +271,7 @@ t.test('a full disk is reported, and the node continues', async (t) => {
 
 t.test('peers are found by their headers', async (t) => {
   const world = new World()
-  const alice = new Lyre({ headers: { KIND: 'arm' } }, world.host())
+  const alice = instantNode({ headers: { KIND: 'arm' } }, world.host())
   const bob = node(world, { headers: { KIND: 'leg', LEFT: '' } })
   await Promise.all([alice.start(), bob.start()])
   await world.advance(2_000)
@@ -284,7 +285,7 @@ t.test('peers are found by their headers', async (t) => {
 
 t.test('the latest start is found if two peers have the same id', async (t) => {
   const world = new World()
-  const alice = new Lyre({}, world.host())
+  const alice = instantNode({}, world.host())
   const one = node(world)
   await Promise.all([alice.start(), one.start()])
   await world.advance(2_000)
@@ -347,7 +348,7 @@ t.test('a running node does not stand still while it saves its peers', async (t)
     const real = host.storage.folder(path)
     return { ...real, write: (name, text) => blocking.push(name) && real.write(name, text) }
   }
-  const lyre = new Lyre(
+  const lyre = instantNode(
     { state: PATH, remember: true },
     { ...host, storage: { ...host.storage, folder } },
   )
@@ -365,7 +366,7 @@ t.test('a running node renews its lock, and reports a doubt about it', async (t)
   const host = world.host()
   let doubt: string | undefined = 'the lock is weak'
   const folder = (path: string) => ({ ...host.storage.folder(path), renew: () => doubt })
-  const lyre = new Lyre({ state: PATH }, { ...host, storage: { ...host.storage, folder } })
+  const lyre = instantNode({ state: PATH }, { ...host, storage: { ...host.storage, folder } })
   const texts = () => lyre.problems().map(({ text }) => text)
   const warnings: string[] = []
   lyre.on('warning', ({ code, text }) => code === 'state-unwritten' && warnings.push(text))

@@ -12,9 +12,10 @@ import type { BeaconDiagnostics } from '../../../../src/node/discovery/beacon-di
 import { failureCodeOf } from '../../../../src/node/discovery/failure-codes.ts'
 import type { GossipDiagnostics } from '../../../../src/node/discovery/gossip-discovery.ts'
 import { chooseInterfaces } from '../../../../src/node/discovery/interfaces.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import type { Lyre } from '../../../../src/node/lyre.ts'
 import type { WarningEvent } from '../../../../src/node/reporting/warning-event.ts'
 import { causesOf, type Evidence, findingsOf } from '../../../../src/node/status/findings.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
@@ -378,7 +379,7 @@ t.test('problems of seeds and of the state folder are found', async (t) => {
 
 /** The finding about multicast DNS of a node in this world. */
 async function mdnsOf(world: World, others: readonly Lyre[] = []): Promise<string> {
-  const lyre = new Lyre({ mdns: true }, world.host())
+  const lyre = instantNode({ mdns: true }, world.host())
   for (const other of others) await other.start()
   await lyre.start()
   await world.advance(2_000)
@@ -394,16 +395,16 @@ t.test('problems of multicast DNS are found', async (t) => {
   blocked.mdnsError = new Error('bind EADDRINUSE 0.0.0.0:5353')
   t.match(await mdnsOf(blocked), /^warning mdns-closed: .*bind EADDRINUSE/)
   const world = new World()
-  const stranger = new Lyre({ mdns: true, beaconPort: 5_671 }, world.host())
+  const stranger = instantNode({ mdns: true, beaconPort: 5_671 }, world.host())
   t.match(
     await mdnsOf(world, [stranger]),
     /^warning mdns-other-network: .* 1 node with another beacon port/,
   )
   const peers = new World()
-  const bob = new Lyre({ mdns: true }, peers.host())
+  const bob = instantNode({ mdns: true }, peers.host())
   t.match(await mdnsOf(peers, [bob]), /^ok mdns-heard: multicast DNS finds 1 node/)
   const deaf = new World()
-  const lyre = new Lyre({ mdns: true }, deaf.host())
+  const lyre = instantNode({ mdns: true }, deaf.host())
   await lyre.start()
   deaf.silence()
   await deaf.advance(2_000)
@@ -412,7 +413,7 @@ t.test('problems of multicast DNS are found', async (t) => {
 
 t.test('a lonely node warns once, and again after it had a peer', async (t) => {
   const world = new World()
-  const ada = new Lyre({ lonelyAfterMs: 6_000 }, world.host())
+  const ada = instantNode({ lonelyAfterMs: 6_000 }, world.host())
   const warnings: WarningEvent[] = []
   ada.on('warning', (warning) => warnings.push(warning))
   const stream = ada.events()
@@ -432,7 +433,7 @@ t.test('a lonely node warns once, and again after it had a peer', async (t) => {
   )
   t.match(await stream.next(), { value: { type: 'warning' } })
 
-  const bob = new Lyre({}, world.host())
+  const bob = instantNode({}, world.host())
   await bob.start()
   await world.advance(30_000)
   t.equal(warnings.length, 1, 'nor while somebody is there')
@@ -477,7 +478,7 @@ t.test('a node without beacons warns, too, unless lonelyAfterMs is off', async (
     [Number.POSITIVE_INFINITY, 0],
   ] as const) {
     const world = new World()
-    const lyre = new Lyre({ beacon: false, lonelyAfterMs }, world.host())
+    const lyre = instantNode({ beacon: false, lonelyAfterMs }, world.host())
     const codes: string[] = []
     lyre.on('warning', ({ causes }) => codes.push(...causes.map(({ code }) => code)))
     await lyre.start()

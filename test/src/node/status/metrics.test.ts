@@ -8,7 +8,7 @@ import { offers, publish } from '../../../../src/libraries/files/index.ts'
 import { whileLeader } from '../../../../src/libraries/leaders/index.ts'
 import { bridgeMqtt } from '../../../../src/libraries/mqtt/index.ts'
 import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
+import type { Lyre } from '../../../../src/node/lyre.ts'
 import { Meter } from '../../../../src/node/status/meter.ts'
 import {
   type HistogramSample,
@@ -18,6 +18,7 @@ import {
   type Metrics,
 } from '../../../../src/node/status/metrics.ts'
 import { Broker } from '../../../support/broker.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { World } from '../../../support/world.ts'
 
 /** The value of the only sample with these labels. */
@@ -222,8 +223,8 @@ t.test('a status covers the time since the last one, metrics cover all', async (
 
 t.test('a node that stood still measures the whole delay', async (t) => {
   const world = new World()
-  const alice = new Lyre({}, world.host())
-  const bob = new Lyre({}, world.host())
+  const alice = instantNode({}, world.host())
+  const bob = instantNode({}, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(3_000)
   const before = histogram(alice.metrics().lyre_event_loop_lag_seconds).sum

@@ -226,7 +226,7 @@ t.test('a node that dies while its queue overflows is missed', async (t) => {
   const { simulation, ada, bob } = await pair(t, INSTALLED)
   simulation.crash(bob)
   const bytes = new Uint8Array(1_000_000)
-  while (ada.whisper(bob.uuid, bytes) > 0);
+  while (ada.whisper(bob.uuid, bytes) > 0) await simulation.run(1)
   await simulation.run(15_000)
   t.strictSame(codesOf(ada).sort(), ['peer-missing bob', 'peer-too-slow bob'])
 })

@@ -174,8 +174,7 @@ t.test('a peer that is dropped for reading too slowly is a loss', async (t) => {
   )
   await simulation.run(2_000)
   simulation.pause(nodes[1])
-  for (let index = 0; index < 2_000; index++)
-    nodes[0].whisper(nodes[1].uuid, new Uint8Array(10_000))
+  while (nodes[0].whisper(nodes[1].uuid, new Uint8Array(10_000)) > 0) await simulation.run(1)
   simulation.resume(nodes[1])
   await simulation.run(60_000)
   t.match(

@@ -4,8 +4,8 @@ import t from 'tap'
 import type { Disk } from '../../../../src/host/host.ts'
 import { createNetworkKey } from '../../../../src/index.ts'
 import { updates } from '../../../../src/libraries/files/index.ts'
-import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
+import { instantNode } from '../../../support/instant-node.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
@@ -19,7 +19,7 @@ function setUp(options: LyreOptions, members: Partial<Disk> = {}) {
     asked.push(path)
     return path.includes('ram') ? `${path} is in memory` : undefined
   }
-  const lyre = new Lyre(options, {
+  const lyre = instantNode(options, {
     ...host,
     disk: { ...host.disk, whyVolatile, ...members } as Disk,
   })

@@ -3,7 +3,7 @@
 import { on, once } from 'node:events'
 import t from 'tap'
 import { openFeed } from '../../../../src/libraries/feeds/index.ts'
-import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
+import { defineService, use } from '../../../../src/libraries/services/index.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
@@ -21,57 +21,6 @@ async function begin(t, options = {}) {
 }
 
 const store = defineService('store')
-const SENDERS = {
-  whisper: (lyre, bytes) => lyre.whisper('bell', ['head', bytes]),
-  shout: (lyre, bytes) => lyre.shout('DOOR', bytes),
-  channel: (lyre, bytes) => lyre.channel('acme').shout(bytes),
-  call: (lyre, bytes) => use(lyre, store).put(bytes),
-}
-
-for (const [name, send] of Object.entries(SENDERS)) {
-  t.test(`the buffer of a ${name} may change only after it was sent`, async (t) => {
-    const { simulation, lyre, bell, codes } = await begin(t)
-    serve(bell, store, { put() {} })
-    for (const node of [lyre, bell]) node.channel('acme')
-    await simulation.run(3_000)
-
-    const block = Buffer.alloc(8_192)
-    for (const number of [1, 2, 3]) {
-      send(lyre, block.fill(number))
-      await simulation.run(100)
-    }
-    t.strictSame(codes, [])
-
-    for (const number of [4, 5, 6]) send(lyre, block.fill(number))
-    await simulation.run(100)
-    t.strictSame(codes, ['buffer-changed'])
-  })
-}
-
-t.test('a buffer that changes while the socket still has it causes the warning', async (t) => {
-  const { simulation, lyre, codes } = await begin(t)
-  await simulation.run(3_000)
-  const block = Buffer.alloc(1_000_000)
-  lyre.whisper('bell', block.fill(1))
-  await simulation.run(0.1)
-  lyre.whisper('bell', block.fill(2))
-  await simulation.run(100)
-  t.strictSame(codes, ['buffer-changed'])
-})
-
-t.test('a small buffer causes the warning only if it changes in a queue', async (t) => {
-  const { simulation, lyre, codes } = await begin(t, { limits: { queueBytesMax: 1_000_000 } })
-  await simulation.run(3_000)
-  const block = Buffer.alloc(4_096)
-  for (const [count, expected] of [
-    [5, []],
-    [100, ['buffer-changed']],
-  ]) {
-    for (let index = 0; index < count; index++) lyre.whisper('bell', block.fill(index))
-    await simulation.run(1_000)
-    t.strictSame(codes, expected)
-  }
-})
 
 for (const [name, options, act, expected] of [
   ['only sets values', {}, (lyre) => lyre.set('own', 1), ['values-unread']],
@@ -134,29 +83,11 @@ t.test('missed events are printed without a handler, and their count stays true'
 
   t.match(printed(), {
     length: 1,
-    0: wholeList([/^lyre: a loop over events\(\).*eventsMax.*feed/]),
+    0: wholeList([/^lyre: a loop over events\(\).*eventBytesMax.*feed/]),
   })
   await events.next()
   t.strictSame((await events.next()).value, { type: 'overrun', count: 9 })
 })
-
-const ring = (lyre, group = 'DOOR') => lyre.shout(group, 'ring')
-for (const [name, act, expected] of [
-  ['misses a member', ring, ['shout-early']],
-  ['is followed by the stop', (lyre) => ring(lyre, 'EMPTY') || lyre.stop(), ['shout-early']],
-  ['is repeated', (lyre) => lyre.every(10_000, () => ring(lyre)), []],
-  ['goes to an empty group', (lyre) => ring(lyre, 'EMPTY'), []],
-  ['follows synced()', (lyre) => lyre.synced().then(() => ring(lyre, 'EMPTY') || lyre.stop()), []],
-]) {
-  t.test(`an early shout that ${name} causes ${expected[0] ?? 'no warning'}`, async (t) => {
-    const { simulation, lyre, bell, codes } = await begin(t)
-    act(lyre)
-    await simulation.run(5_000)
-    bell.join('EMPTY')
-    await simulation.run(15_000)
-    t.strictSame(codes, expected)
-  })
-}
 
 t.test('only a program itself is warned that a node emits no error', async (t) => {
   const { simulation, lyre, codes } = await begin(t, { networkKey: false })

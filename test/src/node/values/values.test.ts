@@ -64,11 +64,18 @@ t.test('a node hears nothing of values until it uses them, then all of them', as
   const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
   const [ada, bob] = nodes as [Lyre, Lyre]
   ada.set('a', 1)
-  const stream = bob.events()
   await simulation.run(2_000)
   t.strictSame(bob.values(), [])
   await simulation.run(1_000)
   t.strictSame(known(bob), [['ada', 'a', 1]])
+})
+
+t.test('a loop over events() gets values', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const [ada, bob] = nodes as [Lyre, Lyre]
+  ada.set('a', 1)
+  const stream = bob.events()
+  await simulation.run(2_000)
   const types: string[] = []
   const read = (async () => {
     for await (const { type } of stream) types.push(type)

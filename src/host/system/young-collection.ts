@@ -1,0 +1,74 @@
+// Lets received buffers die young. V8 collects young objects when its own heap fills, and the bytes
+// of a buffer lie outside of it. So dead buffers would pile up until they start a full collection,
+// which halves the rate of large messages (docs/adr/0034).
+
+/** After a few full collections, twice as many dead bytes already start the next full one. */
+const COLLECTION_BYTES = 2_097_152
+/** A process that needs longer for COLLECTION_BYTES gains nothing, and is left alone. */
+const SLOW_MS = 1_000
+/**
+ * A collection takes longer if the program has many young objects of its own. The next one then
+ * waits this many times the excess, so that such a program loses little time.
+ */
+const USUAL_MS = 1
+const PAUSE_FACTOR = 50
+/**
+ * When glibc frees a block of this size, it raises its thresholds, and stops returning the memory
+ * of dead buffers to the kernel after each collection. Its pages are never touched, so it costs
+ * nothing with other allocators.
+ */
+const BALLAST_BYTES = 31_457_280
+
+type Collect = (options: { readonly type: 'minor' }) => void
+
+let receivedBytes = 0
+let countedSince = 0
+let pausedUntil = 0
+let collect: Collect | undefined
+
+/** Call it before each allocation for received data. */
+export function noteReceiveBuffer(bytes: number): void {
+  receivedBytes += bytes
+  if (receivedBytes < COLLECTION_BYTES) return
+
+  const now = performance.now()
+  const isSlow = now - countedSince > SLOW_MS
+  receivedBytes = 0
+  countedSince = now
+  if (isSlow || now < pausedUntil) return
+
+  collect ??= prepare()
+  collect({ type: 'minor' })
+  const endedAt = performance.now()
+  pausedUntil = endedAt + PAUSE_FACTOR * (endedAt - now - USUAL_MS)
+}
+
+/** @returns a function that does nothing if the runtime offers no collection of young objects. */
+function prepare(): Collect {
+  try {
+    const found = 'bun' in process.versions ? undefined : findCollect()
+    if (found !== undefined) Buffer.allocUnsafeSlow(BALLAST_BYTES)
+    return found ?? (() => {})
+  } catch {
+    return () => {}
+  }
+}
+
+/**
+ * Only contexts that are created while the flag is on have `gc`, so the program sees no new global.
+ */
+function findCollect(): Collect | undefined {
+  const { runInNewContext } = process.getBuiltinModule('node:vm')
+  const ofNewContext = (): Collect | undefined => runInNewContext('globalThis.gc')
+  // The user has set the flag, so it has to stay on.
+  const exposed = ofNewContext()
+  if (exposed !== undefined) return exposed
+
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8')
+  setFlagsFromString('--expose-gc')
+  try {
+    return ofNewContext()
+  } finally {
+    setFlagsFromString('--no-expose-gc')
+  }
+}

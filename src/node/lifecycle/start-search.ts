@@ -1,0 +1,53 @@
+// The end of start(): the node meets the running nodes and collects their values, so that the first
+// line of its program knows who is there. The program's events wait until that line has run.
+// Spec: members.md, "The start".
+
+import { STARTING_GROUP } from '../../../protocol/channels/channels.ts'
+import { onAbort } from '../../base/abort-signals.ts'
+import type { Host } from '../../host/host.ts'
+import type { ListQueries } from '../lists/list-queries.ts'
+import type { Settings } from '../options/settings.ts'
+import type { HeldEvents } from '../reporting/held-events.ts'
+
+interface SearchingNode {
+  readonly host: Host
+  readonly settings: Settings
+  readonly events: { readonly held: HeldEvents }
+  readonly sender: {
+    readonly hasRoomForGroup: boolean
+    joinAny(group: string): boolean
+    leaveAny(group: string): boolean
+  }
+  openLists(): ListQueries
+  /** @returns a function that ends the exchange again, unless something has used a value. */
+  openValuesOnTrial(): () => void
+}
+
+/**
+ * Waits for at most `searchMs`. It never rejects, because a program has to run without a network.
+ */
+export async function searchAtStart(node: SearchingNode, signal: AbortSignal): Promise<void> {
+  const { host, settings, events, sender } = node
+  const search = new AbortController()
+  const unlisten = onAbort(signal, () => search.abort())
+  if (signal.aborted) search.abort()
+
+  // No HELLO has left yet, because a dial takes at least a turn of the event loop.
+  events.held.holdAll(() => search.abort())
+  if (sender.hasRoomForGroup) sender.joinAny(STARTING_GROUP)
+  const endTrial = node.openValuesOnTrial()
+
+  const limits = { signal: search.signal, timeoutMs: settings.searchMs }
+  await node
+    .openLists()
+    .sync({ group: '', listens: 'start', isOfStart: true, ...limits }, {})
+    .catch(() => {})
+  unlisten()
+
+  // By then, the code after `await start()` has added its listeners and joined its groups.
+  host.clock.defer(() => {
+    endTrial()
+    sender.leaveAny(STARTING_GROUP)
+    events.held.releaseAll()
+  })
+}

@@ -1,0 +1,56 @@
+/** A burst is not the fault of its receiver (harmony.md 7.17). */
+
+import t from 'tap'
+import { startNodes } from '../../support/simulation.ts'
+
+const PICTURE = new Uint8Array(1_000_000)
+
+async function pair(t, options = {}, receiver = {}) {
+  const { simulation, nodes } = await startNodes(t, options, {
+    name: 'bob',
+    group: 'G',
+    ...receiver,
+  })
+  const [ada, bob] = nodes
+  const seen = { received: 0, exits: 0 }
+  bob.on('shout', () => void seen.received++)
+  ada.on('exit', () => void seen.exits++)
+  await simulation.run(3_000)
+  return { simulation, ada, bob, seen }
+}
+
+t.test('the message that would overflow a queue throws, and the earlier ones arrive', async (t) => {
+  const { simulation, ada, seen } = await pair(t)
+  let count = 0
+  const burst = () => {
+    while (count < 100) count += ada.shout('G', PICTURE)
+  }
+  t.throws(burst, { name: 'UsageError', message: /bob .*drained\(\)/ })
+  await simulation.run(10_000)
+  t.strictSame(seen, { received: count, exits: 0 })
+})
+
+t.test('a burst never throws under an overflow policy', async (t) => {
+  const { ada } = await pair(t, { overflow: { G: 'drop-oldest' } })
+  for (let count = 0; count < 100; count++) ada.shout('G', PICTURE)
+  t.equal(ada.peers().length, 1)
+})
+
+t.test('a burst never throws because of a visitor', async (t) => {
+  const { ada } = await pair(t, {}, { headers: { 'lyre-visitor': 'yes' } })
+  ada.on('warning', () => {})
+  t.doesNotThrow(() => {
+    for (let count = 0; count < 100; count++) ada.shout('G', PICTURE)
+  })
+})
+
+t.test('a burst in a listener becomes a problem, and does not end the process', async (t) => {
+  const { simulation, ada, bob } = await pair(t)
+  ada.on('warning', () => {})
+  ada.on('whisper', () => {
+    for (let count = 0; count < 100; count++) ada.shout('G', PICTURE)
+  })
+  bob.whisper(ada.uuid, 'send all')
+  await simulation.run(10_000)
+  t.match(ada.problems(), { length: 1, 0: { code: 'burst-refused' } })
+})
