@@ -3,6 +3,7 @@
 // Spec: values.md.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
+import { parseEndpoint } from '../base/endpoints.ts'
 import { matches } from '../base/glob-patterns.ts'
 import type { Peer } from '../peers/peer/peer-record.ts'
 import { type Frames, ID_HEADER } from '../zre/zre.ts'
@@ -132,6 +133,7 @@ export class PeerValues {
     for (const [index, { key, stored, value, ageMs }] of arrived.entries()) {
       const removal = removals[index]
       if (stored !== undefined && this.#add(owner, key, stored) && !stored.isRefused) {
+        changes.push(...this.#replaceKept(peer, key, now))
         changes.push({ peer, key, value, previous: removal?.previous, ageMs, ...termsOf(stored) })
       } else if (removal !== undefined) changes.push(removal)
     }
@@ -146,10 +148,11 @@ export class PeerValues {
     const hasSuccessor = this.#hasSuccessor(owner)
     this.#owners.delete(uuid)
     if (hasSuccessor) return removeAll(owner)
+    const changes = this.#removeOutdated(owner)
     const former = { ...owner, leftAt: now, expiresAt: now }
     this.#former.set(uuid, former)
     this.#oldBytes += memoryOf(former)
-    const changes = this.#expire(former, now)
+    changes.push(...this.#expire(former, now))
     if (this.#oldBytes <= OLD_BYTES_MAX) return changes
     for (const oldest of this.#orderOfEviction()) {
       if (this.#oldBytes <= OLD_BYTES_MAX) break
@@ -257,6 +260,35 @@ export class PeerValues {
     )
   }
 
+  /** Drops the values that namesakes of a peer have left under a key (values.md 3.7). */
+  #replaceKept(peer: Peer, key: string, now: number): ValueChange[] {
+    const changes: ValueChange[] = []
+    for (const former of this.#former.values()) {
+      if (!isNamesakeOf(peer, former.peer) || !former.values.has(key)) continue
+      this.#oldBytes -= memoryOf(former)
+      const removal = remove(former, key)
+      this.#oldBytes += memoryOf(former)
+      if (removal !== undefined) changes.push(removal)
+      changes.push(...this.#expire(former, now))
+    }
+    return changes
+  }
+
+  /**
+   * Drops the values of an exiting owner for which a namesake has a newer one, because the exit of
+   * a crashed node is noticed late (values.md 3.7).
+   */
+  #removeOutdated(owner: Owner): ValueChange[] {
+    const namesakes = [...this.#owners.values(), ...this.#former.values()].filter(({ peer }) =>
+      isNamesakeOf(peer, owner.peer),
+    )
+    return [...owner.values].flatMap(([key, { at }]) => {
+      const others = namesakes.flatMap(({ values }) => values.get(key) ?? [])
+      const isOutdated = others.some((other) => !other.isRefused && other.at > at)
+      return (isOutdated && remove(owner, key)) || []
+    })
+  }
+
   /**
    * Whether a later run of the owner is here already: a node that restarts quickly enters before
    * its earlier run has exited.
@@ -320,9 +352,18 @@ export class PeerValues {
  * Whether a peer is a run of the same node as an earlier one. Anybody can copy a stable id, but not
  * a device key (values.md 6.3).
  */
-function isRunOf({ headers, device }: Peer, earlier: Peer): boolean {
-  if (headers[ID_HEADER] !== earlier.headers[ID_HEADER]) return false
-  const { device: former } = earlier
+function isRunOf(peer: Peer, earlier: Peer): boolean {
+  return peer.headers[ID_HEADER] === earlier.headers[ID_HEADER] && hasDeviceOf(peer, earlier)
+}
+
+/** Whether a peer has the name and the address of an earlier one. */
+function isNamesakeOf(peer: Peer, earlier: Peer): boolean {
+  if (peer.name !== earlier.name || !hasDeviceOf(peer, earlier)) return false
+  const host = parseEndpoint(peer.endpoint)?.host
+  return host !== undefined && host === parseEndpoint(earlier.endpoint)?.host
+}
+
+function hasDeviceOf({ device }: Peer, { device: former }: Peer): boolean {
   return former === undefined || (former.id === device?.id && former.via === device.via)
 }
 

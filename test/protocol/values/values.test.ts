@@ -463,3 +463,33 @@ t.test('a pattern may be wanted if its beginning and that of a subscription agre
     ['roof/wind', 'roof/*', 'bed/1/*', '*'],
   )
 })
+
+t.test('a value replaces the kept one of the same name and address (values.md 3.7)', async (t) => {
+  const known = new PeerValues()
+  const sensor = (index, host = '10.0.0.1') => ({
+    ...peerOf(index),
+    name: 'garden',
+    endpoint: `tcp://${host}:${5_000 + index}`,
+  })
+  const set = (peer, key, value, now) => {
+    const entries = [{ key, data: encodeValue(value), ageMs: 0, keepMs: 60_000 }]
+    known.handleMessage(peer, [encodeValues({ isAll: true, entries })], now)
+  }
+  const list = () => known.list(undefined, 9).map(({ value }) => value)
+
+  for (const [peer, key, value] of [
+    [sensor(1), 'soil', 'other key'],
+    [sensor(2, '10.0.0.2'), 'air', 'other address'],
+    [sensor(3), 'air', 'replaced'],
+  ]) {
+    set(peer, key, value, 1)
+    known.handleExit(peer, 1)
+  }
+  set(sensor(4), 'air', 'crashed', 2)
+  t.strictSame(list(), ['crashed', 'other key', 'other address'])
+
+  set(sensor(5), 'air', 'latest', 3)
+  known.handleExit(sensor(5), 4)
+  known.handleExit(sensor(4), 5)
+  t.strictSame(list(), ['other key', 'other address', 'latest'])
+})
