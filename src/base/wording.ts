@@ -3,15 +3,19 @@
 /** Text from a peer is truncated to this length. */
 export const MESSAGE_LENGTH_MAX = 10_000
 
+const LINE_BREAK = /\r\n|[\n\v\f\r\x85\u2028\u2029]/
+
 /**
- * Removes control characters and those that change the direction of writing, and cuts a text that
- * is too long.
+ * Makes one line of a text, with a mark for each line break. Removes other control characters and
+ * those that change the direction of writing, and cuts a text that is too long.
  */
 export function sanitize(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
-  const printable = text
-    .slice(0, lengthMax + 1)
+  const lines = text.slice(0, lengthMax + 2).split(LINE_BREAK)
+  if (lines.at(-1) === '') lines.pop()
+  const printable = lines
+    .join(' ⏎ ')
     .replaceAll('\t', ' ')
-    .replaceAll(/[\p{Cc}\u2028\u2029]|(?![\u200c\u200d])\p{Cf}/gu, '')
+    .replaceAll(/\p{Cc}|(?![\u200c\u200d])\p{Cf}/gu, '')
   return printable.length > lengthMax ? `${printable.slice(0, lengthMax)}…` : printable
 }
 

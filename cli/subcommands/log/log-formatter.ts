@@ -90,7 +90,7 @@ export class LogFormatter {
     const parts: string[] = []
     if (peer !== undefined) parts.push(this.#peerOf(peer))
     if (group !== undefined) parts.push(`[${sanitize(group)}]`)
-    if (text !== '') parts.push(sanitize(text.replaceAll(/\r?\n/g, ' ⏎ '), DETAIL_LENGTH_MAX))
+    if (text !== '') parts.push(sanitize(text, DETAIL_LENGTH_MAX))
     for (const [key, value] of Object.entries(fields ?? {})) {
       parts.push(this.#columns.dim(sanitize(`${key}=${plain(value)}`, DETAIL_LENGTH_MAX)))
     }

@@ -139,7 +139,7 @@ function messageText(line: Message, { confirmed, tookMs }: Delivery): string {
   if (command === 'hello') parts.push(`as ${sanitize(name ?? '', NAME_WIDTH)}`)
   if (content !== undefined && content.length > 0) {
     const body = content.map((frame) => (typeof frame === 'string' ? frame : '(bytes)')).join(' | ')
-    parts.push(`"${sanitize(body.replaceAll(/\r?\n/g, ' ⏎ '), TEXT_LENGTH_MAX)}"`)
+    parts.push(`"${sanitize(body, TEXT_LENGTH_MAX)}"`)
   }
   return parts.join('  ')
 }
