@@ -152,7 +152,7 @@ export function withMetrics(
   return shared(
     command,
     '--metrics <place>',
-    'serve metrics for Prometheus at [HOST:]PORT; needs the package prom-client',
+    'serve metrics for Prometheus at [HOST:]PORT; needs the package @prometheus-io/client or prom-client',
     parseHttpAddress,
   )
 }

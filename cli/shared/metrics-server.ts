@@ -1,11 +1,17 @@
 // `--metrics [HOST:]PORT`: serves the metrics of a subcommand's node to Prometheus, over HTTP. The
-// package prom-client is loaded only if the flag is given, so it need not be installed.
+// client package is loaded only if the flag is given, so it need not be installed.
 
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Writable } from 'node:stream'
-import { type Lyre, NetworkError, registerMetrics, UsageError } from '../../src/index.ts'
+import {
+  type Lyre,
+  NetworkError,
+  type PrometheusRegistry,
+  registerMetrics,
+  UsageError,
+} from '../../src/index.ts'
 
 /** The address of an HTTP server. */
 export interface HttpAddress {
@@ -20,7 +26,13 @@ export interface MetricsSettings {
   readonly inTheClear?: boolean
 }
 
-type PromClient = typeof import('prom-client')
+/** What `@prometheus-io/client` and its predecessor `prom-client` have in common. */
+interface PromClient {
+  readonly Registry: new () => PrometheusRegistry & {
+    readonly contentType: string
+    metrics(): Promise<string>
+  }
+}
 
 const PATH = '/metrics'
 
@@ -28,8 +40,8 @@ const PATH = '/metrics'
  * Serves the metrics of a node if --metrics is given, and writes the address to `errors`. The
  * server does not keep the process alive.
  * @param node returns the node, which may change.
- * @throws UsageError if prom-client is not installed or other machines could read the metrics of a
- *   sealed network, NetworkError if the port is not available.
+ * @throws UsageError if no client package is installed or other machines could read the metrics of
+ *   a sealed network, NetworkError if the port is not available.
  */
 export async function serveMetrics(
   { metrics: listenAt, inTheClear = false }: MetricsSettings,
@@ -72,12 +84,16 @@ export async function serveMetrics(
 }
 
 async function loadPromClient(): Promise<PromClient> {
-  try {
-    return (await import('prom-client')).default
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
-    throw new UsageError('--metrics needs the package prom-client: npm install prom-client')
+  for (const load of [() => import('@prometheus-io/client'), () => import('prom-client')]) {
+    try {
+      return (await load()).default
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
+    }
   }
+  throw new UsageError(
+    '--metrics needs the package @prometheus-io/client or prom-client: npm install @prometheus-io/client',
+  )
 }
 
 async function answer(

@@ -11,7 +11,7 @@ import webpack from 'webpack'
 const BANNER =
   "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url)"
 /** Packages that are not installed stay external, and fail only when they are loaded. */
-const OPTIONAL = ['prom-client']
+const OPTIONAL = ['prom-client', '@prometheus-io/client']
 
 const BUNDLERS = {
   esbuild: (source, target, options) =>

@@ -85,14 +85,14 @@ t.test('a taken or invalid address for --metrics is an error', async (t) => {
   }
 })
 
-t.test('without prom-client, --metrics says what to install and exits', async (t) => {
+t.test('without a client package, --metrics says what to install and exits', async (t) => {
   const folder = newFolder(t)
   const hidden = join(folder, 'hide.cjs')
   writeFileSync(
     hidden,
     `const Module = require('node:module')
 const resolve = Module._resolveFilename
-Module._resolveFilename = (name, ...rest) => resolve(name === 'prom-client' ? 'not-there' : name, ...rest)`,
+Module._resolveFilename = (name, ...rest) => resolve(/^(prom-client|@prometheus-io)/.test(name) ? 'not-there' : name, ...rest)`,
   )
   const port = String(await freePort())
   const command = startCommand(
@@ -101,6 +101,6 @@ Module._resolveFilename = (name, ...rest) => resolve(name === 'prom-client' ? 'n
     ['--require', hidden],
   )
   t.equal(await command.exited, 2)
-  t.match(command.errors, /--metrics needs the package prom-client: npm install prom-client/)
+  t.match(command.errors, /--metrics needs the package .*: npm install @prometheus-io\/client/)
   t.same(command.lines.items, [])
 })

@@ -14,6 +14,7 @@ import {
   type MetricSample,
   type Metrics,
 } from '../../status/metrics.ts'
+import { checkLabels } from './labels.ts'
 
 /** A `Registry` of the package `prom-client`, such as its `register`. */
 export interface PrometheusRegistry {
@@ -114,12 +115,13 @@ function register(registry: PrometheusRegistry): Registration {
 }
 
 /**
- * Adds the metrics of a node to a registry of `prom-client`: `registerMetrics(lyre, register)`.
- * After `register.clear()`, call it again.
+ * Adds the metrics of a node to a registry of `@prometheus-io/client` or `prom-client`:
+ * `registerMetrics(lyre, register)`. After `register.clear()`, call it again.
  * @param options `labels` are added to each sample of this node. Several nodes in one registry need
  *   different labels.
  * @returns a function that removes the metrics again.
- * @throws UsageError if the registry already has this node, or another node with the same labels.
+ * @throws UsageError if the registry already has this node or another node with the same labels, or
+ *   if a label would spoil the page.
  */
 export function registerMetrics(
   lyre: Lyre,
@@ -133,17 +135,14 @@ export function registerMetrics(
   warnOfUnknownOptions(lyre, 'registerMetrics()', options, { labels: true })
   const labels = checkObject('labels', options?.labels ?? {})
 
-  const registration = registrationOf(registry) ?? register(registry)
-  const { nodes, collectors } = registration
-  if (nodes.has(lyre)) throw new UsageError('this registry already has the metrics of this node')
-  const keyOf = ({ labels }: Pick<RegisteredNode, 'labels'>) =>
-    JSON.stringify(Object.entries(labels).sort())
-  if ([...nodes.values()].some((other) => keyOf(other) === keyOf({ labels }))) {
-    throw new UsageError(
-      'another node in this registry has the same labels: pass different `labels` for each node',
-    )
-  }
+  const known = registrationOf(registry)
+  if (known?.nodes.has(lyre))
+    throw new UsageError('this registry already has the metrics of this node')
+  const others = [...(known?.nodes.values() ?? [])].map((other) => other.labels)
+  checkLabels(labels, others)
 
+  const registration = known ?? register(registry)
+  const { nodes, collectors } = registration
   const node = new RegisteredNode(lyre, labels)
   nodes.set(lyre, node)
 

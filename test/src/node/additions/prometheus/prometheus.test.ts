@@ -139,3 +139,15 @@ t.test('nodes can be added again after the registry was cleared', async (t) => {
   registerMetrics(ada, registry, { labels: { node: 'three' } })
   t.strictSame(await nodesIn(), ['node="three"'])
 })
+
+t.test('labels that would spoil the page are refused', async (t) => {
+  const { ada, bob } = await talk(t)
+  const registry = new Registry()
+  for (const labels of [{ name: 'a' }, { le: '1' }, { 'node-name': 'a' }, { node: undefined }])
+    t.throws(() => registerMetrics(ada, registry, { labels }), UsageError)
+  t.same(registry.getMetricsAsArray(), [])
+
+  registerMetrics(ada, registry, { labels: { site: 'barn' } })
+  t.throws(() => registerMetrics(bob, registry, { labels: { site: 'shed' } }), /sets site itself/)
+  registerMetrics(bob, registry, { labels: { site: 'shed', node: 'bob' } })
+})
