@@ -61,6 +61,9 @@ const OWN_SENDER = 'src/node/own-sender.ts'
 /** Reads a JSON Schema, so that the command shows the same fields as the dashboard. */
 const FIELDS = 'protocol/descriptions/fields.ts'
 
+/** Turns a typed shout into text, so that the command shows it as the dashboard does. */
+const SHOUTS = 'protocol/services/exact-shouts.ts'
+
 /** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
 const HELPERS =
   'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/text-encoding.ts src/base/times.ts src/base/version.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
@@ -94,8 +97,8 @@ const IMPORTS_ONLY = {
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/status/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
-  'cli/shared/': `src/index.ts ${OWN_SENDER} ${TEXT_OPTIONS} ${HELPERS} ${SHARED} cli/terminal/`,
+  'cli/': `src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/status/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
+  'cli/shared/': `src/index.ts ${OWN_SENDER} ${TEXT_OPTIONS} ${SHOUTS} ${HELPERS} ${SHARED} cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
 }
@@ -135,7 +138,7 @@ const PACKAGES = {
   'web/server/': 'node:* mrmime uqr',
   'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',
   'cli/terminal/': 'node:* get-east-asian-width',
-  'cli/shared/': 'node:* commander prom-client',
+  'cli/shared/': 'node:* commander prom-client @prometheus-io/client',
   'cli/subcommands/ cli/program.ts cli/main.ts': 'node:* commander',
   'examples/': 'node:* yjs zod',
 }

@@ -1,6 +1,7 @@
 // Describes events for people. Control characters from peers are removed, so that no name or
 // message can move the cursor, change colours or imitate a line of somebody else.
 
+import { readableContent } from '../../protocol/services/exact-shouts.ts'
 import { compareTexts } from '../../src/base/sort-order.ts'
 import { MESSAGE_LENGTH_MAX, pluralize, sanitize } from '../../src/base/wording.ts'
 import {
@@ -234,7 +235,7 @@ export function beginningOf(content: readonly Uint8Array[]): string {
   // A UTF-16 code unit takes at most three bytes of UTF-8. Two more units allow for a character
   // that is cut in half.
   let left = 3 * (MESSAGE_LENGTH_MAX + 2)
-  const frames = content.map((frame) => {
+  const frames = readableContent(content).map((frame) => {
     const part = frame.subarray(0, left)
     left -= part.length
     return part

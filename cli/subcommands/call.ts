@@ -221,7 +221,10 @@ async function callOne(
   peer: Peer | undefined,
   printResult: Print,
 ): Promise<void> {
-  const remote = use(lyre, defineService(service), { ...options, peer })
+  const remote = use(lyre, defineService(service), {
+    ...options,
+    ...(peer !== undefined && { peer }),
+  })
   for await (const value of methodOf(remote, method)(...args)) {
     printResult(value, peer)
     await output.ready()

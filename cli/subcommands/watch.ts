@@ -1,6 +1,7 @@
 // `lyre watch`: shows each event of the network in a line. Only members of a group get its
 // messages, so it joins every group that a peer is in, or only those of --group.
 
+import { readableContent } from '../../protocol/services/exact-shouts.ts'
 import { sorted } from '../../src/base/sort-order.ts'
 import { sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, type Trace, text } from '../../src/index.ts'
@@ -183,9 +184,8 @@ class WatchOutput {
 /** A message in one line. If it is cut, its size is shown. */
 function contentOf(content: readonly Uint8Array[]): string {
   const bytes = content.reduce((sum, frame) => sum + frame.length, 0)
-  const body = content
+  const body = readableContent(content)
     .map((frame) => withoutLineEnd(text(frame.subarray(0, 4 * DETAIL_LENGTH_MAX))))
-    .map((body) => body.replaceAll(/\r?\n/g, ' ⏎ '))
     .join(' | ')
   const shown = sanitize(body, DETAIL_LENGTH_MAX)
   return shown.endsWith('…') ? `${shown} (${bytes} bytes)` : shown

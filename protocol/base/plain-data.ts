@@ -27,7 +27,7 @@ const PATH_LENGTH_MAX = 120
  * fields that are undefined or functions are left out. An Error becomes an object with its name,
  * its message and its fields.
  * @param dates gets the place of each Date.
- * @throws TypeError that names what JSON would lose, and its place.
+ * @throws TypeError that names what JSON would lose or change, and its place.
  */
 export function toPlainData(data: unknown, placeBytes: PlaceBytes, dates?: Path[]): unknown {
   const path: (string | number)[] = []
@@ -44,6 +44,10 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes, dates?: Path[
   const copy = (given: unknown, isField: boolean): unknown => {
     const value = isObject(given) && !isPlainBytes(given) ? applyToJson(given, path) : given
     if (typeof value === 'number' && !Number.isFinite(value)) throw refuse(String(value))
+    // The toJSON() of an invalid date returns null, also in the packages for dates.
+    if (value === null && isObject(given) && Number.isNaN(given.valueOf?.()))
+      throw refuse('an invalid Date')
+    if (value === undefined && !isField) throw refuse('undefined')
     if (value !== given && tagOf(given as object) === 'Date') dates?.push([...path])
     if (typeof value === 'bigint') throw refuse('a bigint')
     if (typeof value === 'function' || typeof value === 'symbol') {
@@ -57,7 +61,12 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes, dates?: Path[
     if (isError(value)) return mapFields(fieldsOfError(value), copyAt)
     if (BOXES.has(tagOf(value))) return copy(value.valueOf(), isField)
     if (isLostInJson(value)) throw refuse(nameOf(value))
-    return mapFields(value, copyAt)
+    const inherited = inheritedFieldOf(value)
+    if (inherited === undefined) return mapFields(value, copyAt)
+    const lost = `${nameOf(value)}${placeOf(path)} would lose its field ${inherited}`
+    throw new TypeError(
+      `${lost}, which it inherits: copy the fields that you need, or add toJSON()`,
+    )
   }
 
   return copy(data, false)
@@ -66,6 +75,19 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes, dates?: Path[
 function isLostInJson(value: object): boolean {
   if (ArrayBuffer.isView(value) || ['Map', 'Set'].includes(tagOf(value))) return true
   return Object.keys(value).length === 0 && (tagOf(value) !== 'Object' || hasMembers(value))
+}
+
+/** The name of a getter or a field of a prototype, which a copy of the own fields lacks. */
+function inheritedFieldOf(value: object): string | undefined {
+  let at: object | null = Object.getPrototypeOf(value)
+  for (; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at)) {
+    for (const [name, field] of Object.entries(Object.getOwnPropertyDescriptors(at))) {
+      const isData = field.enumerable && !['function', 'undefined'].includes(typeof field.value)
+      if (name in Object.prototype || (field.get === undefined && !isData)) continue
+      if (!Object.prototype.propertyIsEnumerable.call(value, name)) return name
+    }
+  }
+  return undefined
 }
 
 /**
@@ -153,6 +175,13 @@ export function nameOf(value: object): string {
 /** Names a place for a message: " at [0].colour". Empty for the data as a whole. */
 export function placeOf(path: Path): string {
   return path.length === 0 ? '' : ` at ${formatPath(path).replace(/^\./, '')}`
+}
+
+/** Undefined if the data has no such place. */
+export function valueAt(data: unknown, path: Path): unknown {
+  const step = (inner: unknown, key: string | number): unknown =>
+    isObject(inner) && Object.hasOwn(inner, key) ? Reflect.get(inner, key) : undefined
+  return path.reduce(step, data)
 }
 
 /** A path as in JavaScript: `[0].colour`. */

@@ -59,11 +59,11 @@ export function isForgotten(body: Body): boolean {
  * @throws TypeError if JSON would lose a part of it.
  */
 export function encodeJson(data: unknown): Body {
-  return jsonOf(toPlainData(data, base64Of))
+  return jsonOf(toPlainData(data ?? null, base64Of))
 }
 
 function jsonOf(plain: unknown): Body {
-  return { payload: utf8(JSON.stringify(plain ?? null)), properties: { contentType: JSON_TYPE } }
+  return { payload: utf8(JSON.stringify(plain)), properties: { contentType: JSON_TYPE } }
 }
 
 function base64Of(bytes: Uint8Array): Base64 {
@@ -76,7 +76,7 @@ function base64Of(bytes: Uint8Array): Base64 {
  */
 export function encodeExactly(data: unknown, userProperties: Record<string, string> = {}): Body {
   const real = new Set<Base64>()
-  const plain = toPlainData(data, (bytes) => {
+  const plain = toPlainData(data ?? null, (bytes) => {
     const field = base64Of(bytes)
     real.add(field)
     return field
@@ -309,7 +309,8 @@ export interface BridgedCall {
 export function encodeCall({ args, timeoutMs }: BridgedCall): Body {
   const ms = Math.ceil(Math.min(timeoutMs, CALL_MS.max))
   const missing = [...args.keys()].filter((place) => args[place] === undefined).join()
-  return encodeExactly(args, { 'timeout-ms': `${ms}`, ...(missing !== '' && { missing }) })
+  const data = Array.from(args, (argument) => argument ?? null)
+  return encodeExactly(data, { 'timeout-ms': `${ms}`, ...(missing !== '' && { missing }) })
 }
 
 /** Reads a call (mqtt.md 5.2). */

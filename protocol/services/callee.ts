@@ -87,7 +87,12 @@ export class IncomingCall implements TimedCall {
 /** How a call ended. */
 export type Outcome =
   | { readonly type: 'result'; readonly value: unknown }
-  | { readonly type: 'error'; readonly code: string; readonly text: string }
+  | {
+      readonly type: 'error'
+      readonly code: string
+      readonly text: string
+      readonly thrown?: string | undefined
+    }
   | { readonly type: 'end' }
 
 /** The callbacks of a callee. */
@@ -586,7 +591,14 @@ function messageOf(outcome: Outcome, { id }: IncomingCall, running: number): Cal
     case 'end':
       return { type: 'end', id, running }
     case 'error':
-      return { type: 'error', id, running, code: outcome.code, text: outcome.text }
+      return {
+        type: 'error',
+        id,
+        running,
+        code: outcome.code,
+        text: outcome.text,
+        thrown: outcome.thrown,
+      }
   }
 }
 

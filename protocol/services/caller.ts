@@ -11,6 +11,7 @@ import {
   type CalleeMessage,
   type CallHead,
   type CatalogEntry,
+  decodeCallMessage,
   encodeCallMessage,
   encodeCallValue,
   forbiddenOf,
@@ -115,7 +116,7 @@ export class OutgoingCall {
   readonly id: number
   readonly request: CallRequest
   readonly receiver: CallReceiver
-  readonly content: Frames
+  content: Frames
   /** The memory that it takes at a callee. */
   readonly memoryBytes: number
   /**
@@ -149,6 +150,8 @@ export class OutgoingCall {
   /** The peers that refused the call. `refusal` is the last one's reason. */
   refusals = NONE
   refusal: CallFailure | undefined
+  /** Whether it has been sent to a peer that lists its method. */
+  hasFoundMethod = false
 
   constructor(
     { id, content, now }: { readonly id: number; readonly content: Frames; readonly now: number },
@@ -163,6 +166,17 @@ export class OutgoingCall {
     this.startBy = now + request.timeoutMs
     this.timeoutAt = this.startBy
     this.findUntil = now + request.findMs
+  }
+
+  /** The arguments, decoded from the content. They can be replaced while the call is held. */
+  get args(): readonly unknown[] {
+    return (decodeCallMessage(this.content) as { readonly value: readonly unknown[] }).value
+  }
+
+  set args(value: readonly unknown[]) {
+    const { service, method, isIdempotent } = this.request
+    const { id } = this
+    this.content = encodeCallMessage({ type: 'call', id, service, method, value, isIdempotent })
   }
 }
 
@@ -555,7 +569,7 @@ export class Caller {
    */
   #place(call: OutgoingCall, now: number): boolean {
     if (now > call.timeoutAt) return false
-    const { service, uuid } = call.request
+    const { service, method, uuid } = call.request
     const server = this.servers.choose({
       service,
       uuid,
@@ -571,6 +585,7 @@ export class Caller {
     }
 
     call.places = call.places.length === 0 ? [server.uuid] : [...call.places, server.uuid]
+    call.hasFoundMethod ||= this.#methodsOf(server.uuid, service)?.includes(method) === true
     server.open++
     server.openBytes += call.memoryBytes
     call.firstSentAt = Math.min(call.firstSentAt, now)
@@ -594,7 +609,10 @@ export class Caller {
     if (now - call.firstSentAt > REPEATABLE_MS && call.formerPlaces.includes(uuid)) return true
     const server = this.servers.get(uuid) as ServerRecord
     const isForAny = call.request.uuid === undefined && call.request.name === undefined
-    if (server.open > 0 && isForAny && this.#handlers.awaitsServers?.(call, now)) return true
+    // A peer that lists no method at all takes them by any name.
+    const listsMethods = Boolean(this.#methodsOf(uuid, call.request.service)?.length)
+    const mayFindBetter = server.open > 0 || (listsMethods && this.#lacksMethod(call, uuid))
+    if (mayFindBetter && isForAny && this.#handlers.awaitsServers?.(call, now)) return true
     const isSmall = call.memoryBytes <= SMALL_CALL_BYTES
     if (!isSmall) {
       const roomBytes = this.#handlers.catalogOf(uuid)?.roomBytes ?? Number.POSITIVE_INFINITY
@@ -613,8 +631,29 @@ export class Caller {
     return !this.servers.of(call.request.service).some(({ uuid }) => this.#fits(call, uuid))
   }
 
+  /**
+   * Whether a call may go to this peer. One that lacks the method gets it only if no other has the
+   * method, because it then answers with the error, or has a handler that it cannot list.
+   */
+  #fits(call: OutgoingCall, uuid: Uuid): boolean {
+    if (!this.#isWanted(call, uuid)) return false
+    if (!this.#lacksMethod(call, uuid)) return true
+    const hasMethod = (other: ServerRecord): boolean =>
+      this.#isWanted(call, other.uuid) && !this.#lacksMethod(call, other.uuid)
+    return !call.hasFoundMethod && !this.servers.of(call.request.service).some(hasMethod)
+  }
+
+  #lacksMethod({ request }: OutgoingCall, uuid: Uuid): boolean {
+    return this.#methodsOf(uuid, request.service)?.includes(request.method) === false
+  }
+
+  /** Undefined if the peer does not list them. */
+  #methodsOf(uuid: Uuid, service: string): readonly string[] | undefined {
+    return this.#handlers.catalogOf(uuid)?.services.get(service)?.methods ?? undefined
+  }
+
   /** Whether the caller wants this peer, and the peer has not refused the call. */
-  #fits({ request, refusals }: OutgoingCall, uuid: Uuid): boolean {
+  #isWanted({ request, refusals }: OutgoingCall, uuid: Uuid): boolean {
     const { uuid: only = uuid, name } = request
     if (only !== uuid || refusals.includes(uuid)) return false
     return name === undefined || this.#handlers.isNamed(uuid, name)

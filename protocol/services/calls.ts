@@ -3,7 +3,7 @@
 // Spec: calls.md.
 
 import { cut, fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
-import { type JsonSize, measureJson } from '../base/json-size.ts'
+import { JSON_DEPTH_MAX, type JsonSize, measureJson } from '../base/json-size.ts'
 import { fromExactData, toExactData } from '../base/tagged-json.ts'
 import { type Frames, fits } from '../zre/zre.ts'
 
@@ -34,6 +34,8 @@ export const SMALL_CALL_BYTES = 4_096
 export const CREDIT_BYTES = 4_194_304
 /** Longer texts of errors are cut. */
 const ERROR_BYTES_MAX = 65_536
+/** The limit for what a handler has thrown, as JSON. */
+export const THROWN_BYTES_MAX = 65_536
 /** About what a parsed value of JSON takes in memory, beyond its text. */
 const VALUE_BYTES = 64
 /**
@@ -90,6 +92,8 @@ export type CalleeMessage =
       readonly running: number
       readonly code: string
       readonly text: string
+      /** What the handler has thrown (calls.md 5.5). */
+      readonly thrown?: string | undefined
     }
   | { readonly type: 'probe'; readonly id: number; readonly sentAt: number }
   /** Asks whether all earlier messages have arrived. */
@@ -154,7 +158,7 @@ const CODES = {
 /** A call that may be sent again. */
 const IDEMPOTENT_CALL = 11
 /** The first byte of an exact value. JSON never begins with it. */
-const EXACT = 1
+export const EXACT = 1
 const NO_JSON: JsonSize = { bytes: 0, values: 0, depth: 0 }
 
 // The annotations keep these out of the bundles of pages.
@@ -192,6 +196,14 @@ export function encodeCallValue(value: unknown): EncodedValue {
   const frames: Uint8Array[] = []
   const tree = toExactData(value, (bytes) => frames.push(bytes) - 1)
   return { text: String.fromCharCode(EXACT) + JSON.stringify(tree), frames }
+}
+
+/**
+ * Decodes a value that has frames of its own. Measure foreign JSON first.
+ * @throws if it is unreadable.
+ */
+export function decodeCallValue(content: Frames): unknown {
+  return readValue(new Reader(content[0] ?? new Uint8Array(), 'calls.md 5.4'), content)
 }
 
 function encodeValueOf(message: CallMessage): EncodedValue | undefined {
@@ -253,6 +265,7 @@ export function encodeCallMessage(
     case 'refusal':
       writer.text1(cut(message.code, NAME_BYTES_MAX))
       writer.bytes(utf8(cut(message.text, ERROR_BYTES_MAX)))
+      if (message.thrown !== undefined) return [writer.finish(), utf8(message.thrown)]
   }
 
   if (encoded === undefined) return [writer.finish()]
@@ -386,10 +399,16 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
         running: reader.u32(),
         code: reader.text1(),
         text: fromUtf8(reader.rest().subarray(0, ERROR_BYTES_MAX)),
+        ...thrownIn(content),
       }
     default:
       return undefined
   }
+}
+
+function thrownIn([, frame]: Frames): { readonly thrown: string } | undefined {
+  if (frame === undefined || frame.length > THROWN_BYTES_MAX) return undefined
+  return measureJson(frame).depth > JSON_DEPTH_MAX ? undefined : { thrown: fromUtf8(frame) }
 }
 
 function isNameList(value: unknown, countMax: number): value is readonly string[] {

@@ -74,7 +74,6 @@ export function encodeValueOrThrow(value: unknown, dates?: Path[]): Uint8Array {
     },
     dates,
   )
-  if (tree === undefined) throw new TypeError('undefined is no JSON data')
   const data = prefixed(JSON_DATA, utf8(JSON.stringify(tree)))
   if (isDeep(data)) throw new TypeError(`the data has more than ${DEPTH_MAX} levels of nesting`)
   return data

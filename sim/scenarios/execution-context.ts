@@ -4,7 +4,7 @@
 
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import type { CallSite } from '../../src/base/call-site.ts'
-import type { HandlerFailure } from '../../src/base/failure-observer.ts'
+import type { DroppedShout, HandlerFailure } from '../../src/base/failure-observer.ts'
 import type { NodeClock } from '../../src/base/node-clock.ts'
 import type { Attempt, CalledMethod, NamedKind, WorkWatcher } from '../../src/base/work-observer.ts'
 import { UsageError } from '../../src/errors.ts'
@@ -55,6 +55,9 @@ export interface ErrorObserver {
    * @param isHandler whether its method was passed as a callback, so that no line of the user runs.
    */
   handlePrinted(context: ExecutionContext, error: unknown, isHandler: boolean): void
+  handleDropped(context: ExecutionContext, shout: DroppedShout): void
+  /** Lyre has dealt with an error, so it says nothing about the program. */
+  forget(context: ExecutionContext, error: unknown): void
   /** The context prints or logs a text. */
   handleOutput(context: ExecutionContext, text: string): void
   /**
@@ -101,6 +104,8 @@ export interface WorkObserver {
   /** A try block has ended, or a watched promise is fulfilled, without an error. */
   noteUncaught(context: ExecutionContext, catcher: Catcher, site?: CallSite): void
   noteDone(context: ExecutionContext, kind: keyof WorkCounts): void
+  /** A typed group drops the shout with this content. */
+  noteDropped(context: ExecutionContext, content: object): void
   noteRead(context: ExecutionContext, kind: 'key' | 'feed', name: string): void
   noteOffer(kind: NamedKind, name: string): void
   /** The option `want` of its node has this key. */

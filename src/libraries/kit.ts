@@ -24,6 +24,7 @@ export { CALENDAR_UNITS, Calendar, type CalendarUnit } from '../base/calendar.ts
 export { type CallSite, captureSite, withSite } from '../base/call-site.ts'
 export { type Closable, closable, type Subscription, subscription } from '../base/closable.ts'
 export { copyOptions } from '../base/copy-options.ts'
+export { Credentials } from '../base/credentials.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/disk-helpers.ts'
 export { noteHandlerFailure } from '../base/failure-observer.ts'
 export { jsonSchemaOf } from '../base/json-schema.ts'
@@ -46,6 +47,7 @@ export {
   type SchemaResult,
   type StandardSchema,
 } from '../base/standard-schema.ts'
+export { type Stripped, withoutStripped } from '../base/stripped-fields.ts'
 export { decodeLeniently } from '../base/text-encoding.ts'
 export { parseDate, TimeFormat } from '../base/times.ts'
 export {
@@ -101,6 +103,7 @@ export type { MetricSample, Metrics } from '../node/status/metrics.ts'
 export { warnOfDates } from '../node/usage-warnings/dates.ts'
 export { usageWarningsOf } from '../node/usage-warnings/usage-warnings.ts'
 export { wantUnseen } from '../node/values/hidden-subscriptions.ts'
+export { checkJsonWrite } from '../node/values/json-writes.ts'
 export {
   type InputAt,
   type KeyedValue,

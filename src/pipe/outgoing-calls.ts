@@ -129,7 +129,11 @@ export class OutgoingCalls {
     const controller = new AbortController()
     const { signal } = controller
     const definition = defineService(call.service, { [call.method]: { idempotent } })
-    const remote = use(this.#lyre, definition, { peer, timeoutMs, signal })
+    const remote = use(this.#lyre, definition, {
+      ...(peer !== undefined && { peer }),
+      timeoutMs,
+      signal,
+    })
     const answer = methodOf(remote, call.method)(...args)
 
     const key = id ?? Symbol()

@@ -4,7 +4,7 @@
 import { EventEmitter } from 'eventemitter3'
 import { toBase64 } from '../../protocol/base/base64.ts'
 import { matches } from '../../protocol/base/glob-patterns.ts'
-import { isBytes, toPlainData } from '../../protocol/base/plain-data.ts'
+import { isBytes, type Path, toPlainData } from '../../protocol/base/plain-data.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { Content } from '../../src/base/message-content.ts'
@@ -419,13 +419,19 @@ function toJson(value: unknown): unknown {
  * Makes a copy, because the value is published again after a long sleep.
  * @throws UsageError if JSON would lose a part of it.
  */
-export function valueToJson(value: unknown): unknown {
+export function valueToJson(value: unknown, dates?: Path[]): unknown {
+  // It deletes a value.
+  if (value === undefined) return undefined
   if (typeof value === 'object' && value !== null && isBytes(value))
     return { base64: toBase64(value) }
   try {
-    return toPlainData(value, () => {
-      throw new TypeError('it has bytes inside')
-    })
+    return toPlainData(
+      value,
+      () => {
+        throw new TypeError('it has bytes inside')
+      },
+      dates,
+    )
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause)
     throw new UsageError(`a value is a Uint8Array, or JSON data without one: ${why}`)

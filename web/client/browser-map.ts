@@ -25,6 +25,7 @@ import { type JoinedTab, requestsOf, valueToJson } from './browser-lyre.ts'
 import { HAS_LEFT } from './connection.ts'
 import { MapCopy } from './map-replica.ts'
 import { replyWithin } from './reply-timeouts.ts'
+import { checkWrite } from './typed-writes.ts'
 
 /** How long a change waits for a holder by default, as in `lyre/maps`. */
 const WAIT_MS = 30_000
@@ -174,15 +175,11 @@ class TabMap implements BrowserMap {
     return await replyWithin(this.#copy.ask<MapCheck>(command, true), timeoutMs, late)
   }
 
-  #entryToJson(key: string, value: unknown): TabLine {
+  #entryToJson(key: string, value: unknown, stored?: unknown): TabLine {
     this.#checkWritable(key)
     if (value === undefined) throw new UsageError(`the value of ${key} is undefined: use delete()`)
-    const json = valueToJson(value)
-    this.#validators?.check(
-      key,
-      value instanceof Uint8Array ? value : JSON.parse(JSON.stringify(json)),
-    )
-    return { key, value: json, isBytes: isBytes(Object(value)) }
+    const sent = this.#validators ? checkWrite(this.#validators, key, value, stored) : value
+    return { key, value: valueToJson(sent), isBytes: isBytes(Object(sent)) }
   }
 
   /**
@@ -203,7 +200,8 @@ class TabMap implements BrowserMap {
           `the function of update() has to return the new value of ${key} at once`,
         )
       }
-      return this.set(key, changed, { expiresMs: expiresInMs })
+      const entry = this.#entryToJson(key, changed, value)
+      return this.#change({ mapSet: this.name, ...entry, expiresMs: numberToJson(expiresInMs) })
     })
   }
 

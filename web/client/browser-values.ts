@@ -14,8 +14,9 @@ import {
   ValidatedValues,
 } from '../../src/node/values/validated-values.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'
-import { type JoinedTab, valueToJson } from './browser-lyre.ts'
+import type { JoinedTab } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'
+import { checkWrite } from './typed-writes.ts'
 
 /** The result of typedValues(). Its methods are those of the tab, for keys with a validator. */
 export interface BrowserValues<Keys> extends Pick<TypedValues<Keys>, 'values'> {
@@ -62,13 +63,12 @@ function createValues(lyre: JoinedTab, validators: KeyValidators): object {
     lyre,
     values: (key?: string) => validated.values(key),
     async set(key: string, value: unknown, options?: ValueOptions): Promise<void> {
-      if (value === undefined) validators.checkKey(key)
-      else if (value instanceof Uint8Array) validators.check(key, value)
-      else validators.check(key, JSON.parse(JSON.stringify(valueToJson(value))))
+      validators.checkKey(key)
+      const sent = value === undefined ? undefined : checkWrite(validators, key, value)
       for (const name of validators.patterns) {
         callsOf.get(lyre)?.describeValue(name, validators.declaredFor(name))
       }
-      await lyre.set(key, value, options)
+      await lyre.set(key, sent, options)
     },
     on(...given: Parameters<ValidatedValues['on']>): object {
       validated.on(...given)

@@ -16,6 +16,7 @@ import type {
   ContextStore,
   ServeOptions,
 } from '../../src/libraries/services/handlers.ts'
+import { checkPeerOption } from '../../src/libraries/services/remote-proxy.ts'
 import type { Implementation, Serving } from '../../src/libraries/services/serve.ts'
 import type { AnyService, ServiceDefinition } from '../../src/libraries/services/service.ts'
 import { READ_ONLY } from '../shared/tab-protocol.ts'
@@ -32,6 +33,7 @@ export { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 export { collect, type SettledReply } from '../../src/libraries/services/collect.ts'
 export { CallError } from '../../src/libraries/services/errors.ts'
 export { methodOf } from '../../src/libraries/services/remote-proxy.ts'
+export { RepliesError, type SuccessfulReply } from '../../src/libraries/services/replies.ts'
 export { defineService, inferService } from '../../src/libraries/services/service.ts'
 export type { TypedValue, TypedValueEvent } from '../../src/node/additions/typed-values.ts'
 export { type LyreEvent, text } from '../../src/node/reporting/events.ts'
@@ -74,12 +76,13 @@ export function use<Methods extends object>(
   options: UseOptions = {},
 ): Remote<Methods> {
   warnInTab(lyre, 'use()', options, { peer: true, ...ALL_OPTIONS })
+  checkPeerOption(options, service)
   // Forward only the known options, because the node on the server would warn of the unknown ones
   // again.
   const { peer, timeoutMs, findMs, signal } = options
   return callsOfTab(lyre).remote(
     service,
-    { peer, timeoutMs, findMs, signal },
+    { ...(peer !== undefined && { peer }), timeoutMs, findMs, signal },
     false,
   ) as Remote<Methods>
 }

@@ -8,6 +8,7 @@ export let all = tab.all
 export let CallError = tab.CallError
 export let callContext = tab.callContext
 export let collect = tab.collect
+export let RepliesError = tab.RepliesError
 export let serve = tab.serve
 export let use = tab.use
 export let findServers = needsNode
@@ -23,7 +24,7 @@ type NodeServices = typeof tab &
  * mode. Unlike a page, such a bundle has the entry 'lyre', which calls this.
  */
 export function switchToNode(node: NodeServices): void {
-  ;({ all, CallError, callContext, collect, serve, use } = node)
+  ;({ all, CallError, callContext, collect, RepliesError, serve, use } = node)
   ;({ findServers, servers, watchDescriptions, watchServers } = node)
 }
 

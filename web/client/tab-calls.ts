@@ -5,8 +5,10 @@ import type { CallSite } from '../../src/base/call-site.ts'
 import { closable } from '../../src/base/closable.ts'
 import { jsonSchemaOf } from '../../src/base/json-schema.ts'
 import type { StandardSchema } from '../../src/base/standard-schema.ts'
+import type { Stripped } from '../../src/base/stripped-fields.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import type { UseOptions } from '../../src/libraries/services/client.ts'
+import type { Reply } from '../../src/libraries/services/collect.ts'
 import { CallError, slowValidator, withOrigin } from '../../src/libraries/services/errors.ts'
 import { HandlerStream } from '../../src/libraries/services/handler-stream.ts'
 import {
@@ -18,8 +20,14 @@ import {
   type ServedService,
 } from '../../src/libraries/services/handlers.ts'
 import { type CallTarget, createRemote } from '../../src/libraries/services/remote-proxy.ts'
+import { Replies } from '../../src/libraries/services/replies.ts'
 import type { Serving } from '../../src/libraries/services/serve.ts'
-import { type AnyService, optionsOf, validate } from '../../src/libraries/services/service.ts'
+import {
+  type AnyService,
+  optionsOf,
+  strip,
+  validate,
+} from '../../src/libraries/services/service.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
 import { type ErrorData, errorFromData, errorToData, pack } from '../shared/json-encoding.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
@@ -56,32 +64,40 @@ export class TabCalls {
     return createRemote(service, { ...options, signal }, (target, args, site) => {
       const { method, options: rules } = target
       const endAt = performance.now() + target.timeoutMs
-      const check = (part: 'arguments' | 'result', value: unknown, hasTime = false): unknown =>
-        withDeadline(validate(rules[part], value, part), {
+      const inTime = (part: 'arguments' | 'result', checked: unknown, hasTime = false): unknown =>
+        withDeadline(checked, {
           signal,
           ms: hasTime ? Number.POSITIVE_INFINITY : endAt - performance.now(),
           late: () => slowValidator(part, target),
         })
 
       const prepare = async (): Promise<BridgedCall> => {
-        await this.#callQueues.take(`to ${service.name}`, () => check('arguments', args))
+        const check = (): unknown => inTime('arguments', strip(rules.arguments, args, 'arguments'))
+        const valid = (await this.#callQueues.take(`to ${service.name}`, check)) as Stripped
+        const sent = valid.sent as readonly unknown[]
         const { idempotent } = rules
-        const call = { service: service.name, method, args, options, isForAll, idempotent }
+        const call = { service: service.name, method, args: sent, options, isForAll, idempotent }
         const timeoutAt = (await this.#serverNow()) + endAt - performance.now()
         return Number.isFinite(endAt) ? { ...call, timeoutAt } : call
       }
 
       const accept = (value: unknown, isStream: boolean): unknown =>
-        check('result', value, isStream)
+        inTime('result', validate(rules.result, value, 'result'), isStream)
       const explain = (error: unknown): unknown => explained(error, target, site)
-      return this.bridge.call(prepare, {
+      const acceptReply = (reply: unknown): unknown => {
+        if (Object(reply).isStream) replies?.handleStream()
+        return readReply(reply, (value) => accept(value, true), explain)
+      }
+      const answer = this.bridge.call(prepare, {
         signal,
-        accept: isForAll
-          ? (reply) => readReply(reply, (value) => accept(value, true), explain)
-          : accept,
+        accept: isForAll ? acceptReply : accept,
         explain,
         startTimer: (fail) => whenOverdue(target.timeoutMs, (text) => fail(new TimeoutError(text))),
       })
+      const replies: Replies | undefined = isForAll
+        ? new Replies(answer as AsyncIterable<Reply<unknown>>, target, site)
+        : undefined
+      return replies ?? answer
     })
   }
 
@@ -166,7 +182,10 @@ export class TabCalls {
     )
     signal.throwIfAborted()
     const result = await invoke(served, call.method, { args, context })
-    return isStream(result) ? inContext(result, served, context) : result
+    const { result: resultSchema } = optionsOf(served.service, call.method)
+    const prepare = async (value: unknown): Promise<unknown> =>
+      (await strip(resultSchema, value, 'result')).sent
+    return isStream(result) ? inContext(result, served, context, prepare) : prepare(result)
   }
 
   /**
@@ -209,16 +228,21 @@ function logFailure(
 /**
  * Wraps a stream so that each next() runs in the call's context, because a generator's body runs
  * only when a value is requested.
+ * @param prepare returns what is sent of a value.
  */
 function inContext(
   values: AsyncIterable<unknown>,
   served: ServedService,
   context: CallContext,
+  prepare: (value: unknown) => Promise<unknown>,
 ): AsyncIterable<unknown> {
   const iterator = new HandlerStream(values)
   return {
     [Symbol.asyncIterator]: () => ({
-      next: () => served.contexts.run(context, () => iterator.next()),
+      async next() {
+        const step = await served.contexts.run(context, () => iterator.next())
+        return step.done ? step : { value: await prepare(step.value) }
+      },
       return: () => iterator.return(),
     }),
   }

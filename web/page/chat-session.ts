@@ -1,5 +1,6 @@
 // The chat of this tab: its node, its current recipient, and its messages.
 
+import { readableContent } from '../../protocol/services/exact-shouts.ts'
 import { VISITOR_HEADER } from '../../protocol/zre/zre.ts'
 import { text } from '../../src/node/reporting/events.ts'
 import type * as client from '../client/index.ts'
@@ -127,7 +128,9 @@ export class ChatSession {
   }
 
   #receive(peer: Peer, where: string, content: readonly Uint8Array[]): void {
-    const message = plain(text(content.map((frame) => frame.subarray(0, FRAME_BYTES_MAX)))).trim()
+    const message = plain(
+      text(readableContent(content).map((frame) => frame.subarray(0, FRAME_BYTES_MAX))),
+    ).trim()
     const who = label(peer.name)
     this.unread++
     this.#add({ kind: 'other', who, where, text: message.replace(/^\/me\b/, () => who) })

@@ -5,6 +5,7 @@ import { fromExactData, toExactData } from '../../protocol/base/tagged-json.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError, describeError } from '../../src/libraries/services/errors.ts'
+import { encodeThrown, withCause } from '../../src/libraries/services/thrown-errors.ts'
 
 /** An error without its stack. */
 export interface ErrorData {
@@ -13,6 +14,8 @@ export interface ErrorData {
   /** The `reason` of a CallError. Undefined for other errors. */
   readonly reason?: string | undefined
   readonly peer?: Peer | undefined
+  /** What a handler has thrown, from encodeThrown(). */
+  readonly thrown?: string | undefined
 }
 
 /**
@@ -72,11 +75,13 @@ export function unpack(text: string, frames: readonly string[] = []): unknown {
 /** Encodes an error. */
 export function errorToData(error: unknown): ErrorData {
   const { peer, reason } = error instanceof CallError ? error : ({} as Partial<CallError>)
-  return { ...describeError(error), peer, reason }
+  const thrown = encodeThrown(error instanceof CallError ? error.cause : error)
+  return { ...describeError(error), peer, reason, thrown }
 }
 
 /** Creates an error of the same class again. */
-export function errorFromData({ code, text, peer, reason = text }: ErrorData): Error {
+export function errorFromData({ code, text, peer, reason = text, thrown }: ErrorData): Error {
   const Class = peer === undefined ? CLASSES.get(code) : undefined
-  return Class ? new Class(text) : Object.assign(new CallError(code, text, peer), { reason })
+  if (Class !== undefined) return new Class(text)
+  return withCause(Object.assign(new CallError(code, text, peer), { reason }), thrown)
 }

@@ -3,8 +3,8 @@
 // can explain go to the attempts of the run. The sweep decides about those that may be a program's
 // own words for an outage.
 
-import type { CallSite } from '../../../src/base/call-site.ts'
-import type { HandlerFailure } from '../../../src/base/failure-observer.ts'
+import { type CallSite, withSite } from '../../../src/base/call-site.ts'
+import type { DroppedShout, HandlerFailure } from '../../../src/base/failure-observer.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { CallError } from '../../../src/libraries/services/errors.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
@@ -261,6 +261,18 @@ export class CaughtErrors implements ErrorObserver {
     const [site] = roundText ? ownSites(seen.error) : []
     if (roundText && site) this.#roundSites.set(roundText, site)
     this.#judge(context, seen)
+  }
+
+  /** No fault makes a shout invalid, so nothing excuses it. */
+  handleDropped(context: ExecutionContext, { text, site }: DroppedShout): void {
+    if (this.#run.copyOf(context.name) === undefined || this.isTolerated(text)) return
+    const error = withSite(new Error(text), site)
+    this.#add(context, error, ownSites(site)[0] ?? NO_OWN_SITE, 'dropped a shout')
+  }
+
+  forget(context: ExecutionContext, error: unknown): void {
+    const process = this.#processes.get(context)
+    if (process) process.recent = process.recent.filter((seen) => seen.error !== error)
   }
 
   handleOutput(context: ExecutionContext, text: string): void {

@@ -2,7 +2,11 @@
 
 import { inspect } from 'node:util'
 import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
-import { type HandlerFailure, watchFailuresWith } from '../../../src/base/failure-observer.ts'
+import {
+  type DroppedShout,
+  type HandlerFailure,
+  watchFailuresWith,
+} from '../../../src/base/failure-observer.ts'
 import { isAssertion } from '../../assertions.ts'
 import { currentExecutionContext } from '../execution-context.ts'
 
@@ -19,7 +23,12 @@ const ofConsoles = new WeakSet<object>()
 
 /** Call it once in each thread. Outside of runs, the hooks do nothing. */
 export function installErrorHooks(): void {
-  watchFailuresWith({ failed: noteFailure, logged: noteLogged })
+  watchFailuresWith({
+    failed: noteFailure,
+    logged: noteLogged,
+    dropped: noteDropped,
+    handled: noteHandled,
+  })
   watchThen()
 
   const real = Promise.prototype.catch
@@ -79,6 +88,18 @@ export function noteIgnored(error: unknown): void {
 export function noteFailure(failure: HandlerFailure): void {
   const context = currentExecutionContext()
   context?.handlers.handlerFailed(context, failure)
+}
+
+function noteDropped(shout: DroppedShout): void {
+  const context = currentExecutionContext()
+  if (context === undefined || context.isOver) return
+  context.handlers.work.noteDropped(context, shout.content)
+  context.handlers.errors.handleDropped(context, shout)
+}
+
+function noteHandled(error: unknown): void {
+  const context = currentExecutionContext()
+  context?.handlers.errors.forget(context, error)
 }
 
 function noteLogged(text: unknown, fields: unknown): void {

@@ -45,6 +45,8 @@ export class Counts implements HistoryObserver {
   readonly #takingEvents = new Set<string>()
   /** The copies that have made a call or a request, also in vain. */
   readonly #senders = new Set<string>()
+  /** The content of the last shout that each copy has dropped. */
+  readonly #lastDropped = new Map<string, object>()
 
   of({ name, restarts, settings: { program } }: WorkingCopy): ProgramWork {
     return { program, ...(this.#counts.get(name) ?? NO_WORK), starts: restarts + 1 }
@@ -85,6 +87,13 @@ export class Counts implements HistoryObserver {
     const counts = this.#counts.get(name) ?? { ...NO_WORK }
     counts[kind]++
     this.#counts.set(name, counts)
+  }
+
+  /** A shout has counted when it arrived, but its program does not get it. */
+  noteDropped(name: string, content: object): void {
+    const counts = this.#counts.get(name)
+    if (counts?.messages && this.#lastDropped.get(name) !== content) counts.messages--
+    this.#lastDropped.set(name, content)
   }
 
   noteSender(name: string): void {

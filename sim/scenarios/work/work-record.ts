@@ -84,6 +84,10 @@ export class WorkRecord implements WorkObserver {
     if (!this.#run.isChecking()) this.#counts.add(name, kind)
   }
 
+  noteDropped({ name }: ExecutionContext, content: object): void {
+    this.#counts.noteDropped(name, content)
+  }
+
   noteRead(context: ExecutionContext, kind: 'key' | 'feed', name: string): void {
     if (this.#run.isChecking()) return
     if (kind === 'key') this.#counts.noteReader(context.name)

@@ -4,6 +4,7 @@
 // run them asynchronously, and the state and keys of a node synchronously.
 
 import { codeOf, isMissing } from '../../base/disk-helpers.ts'
+import { noteHandled } from '../../base/failure-observer.ts'
 import type { DiskPaths, DiskStats } from '../host.ts'
 
 type MaybePromise<Result> = Result | Promise<Result>
@@ -125,7 +126,11 @@ export async function awaitSteps(steps: Steps<unknown>): Promise<void> {
     next = isPending
       ? await Promise.resolve(value).then(
           (result) => steps.next(result),
-          (error: unknown) => steps.throw(error),
+          (error: unknown) => {
+            // If the steps pass it on, the program catches it itself.
+            noteHandled(error)
+            return steps.throw(error)
+          },
         )
       : steps.next(value)
   }

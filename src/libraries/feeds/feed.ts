@@ -2,6 +2,7 @@
 
 import { isUuid } from '../../../protocol/base/bytes.ts'
 import type { Path } from '../../../protocol/base/plain-data.ts'
+import type { Entry } from '../../../protocol/feeds/batch.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
 import type { SavedPosition } from '../../../protocol/feeds/saved-state.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
@@ -9,6 +10,7 @@ import {
   type CallSite,
   ClosableEmitter,
   captureSite,
+  checkJsonWrite,
   checkObject,
   type EndWarning,
   noteDone,
@@ -169,12 +171,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
 
   async #append(value: unknown, options: AppendOptions): Promise<string> {
     this.#checkOpen()
-    const dates: Path[] = []
-    const entry = entryOf(this.#context.scope.lyre, value, options, dates)
-    const { scope, accessControl, store, settings } = this.#context
-    const validated = settings.validators?.check('the entry', valueOfEntry(entry))
-    if (dates.length > 0)
-      warnOfDates(scope.lyre, `an entry of the feed ${this.name}`, dates, validated)
+    const entry = this.#entryOf(value, options)
+    const { scope, accessControl, store } = this.#context
 
     // Only report a missing right, and store the entry anyway, so that a missing rule loses no
     // data.
@@ -191,6 +189,20 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     noteOffer('feed', this.name)
     this.#confirmations.handleAppend(id)
     return formatId(id)
+  }
+
+  /** @throws UsageError if an argument of append() is wrong. */
+  #entryOf(given: unknown, options: AppendOptions): Entry {
+    const { lyre } = this.#context.scope
+    const { validators } = this.#context.settings
+    const dates: Path[] = []
+    const entry = entryOf(lyre, given, options, dates)
+    const checked =
+      validators &&
+      checkJsonWrite(validators, 'the entry', { given, received: valueOfEntry(entry), dates })
+    if (dates.length > 0)
+      warnOfDates(lyre, `an entry of the feed ${this.name}`, dates, checked?.output)
+    return checked?.isChanged ? entryOf(lyre, checked.sent, options, []) : entry
   }
 
   async read(handler: (entry: FeedEntry) => unknown, options: ReadOptions = {}): Promise<void> {

@@ -78,15 +78,9 @@ export class MapReports {
     else this.#scope.raise('map-behind', text, { ...about, quietMs: NEVER })
   }
 
-  /**
-   * Warns that set() has removed an expiry or a field.
-   * @param field a field that the validator hides from the program.
-   */
-  handleDropped(key: string, field: string | undefined, hadExpiry: boolean): void {
-    const hidden = field && `its field ${field}, which the option keys hides`
-    const what = [hidden, hadExpiry && 'its expiry'].filter(Boolean).join(', and ')
-    const more = hadExpiry ? ', or pass expiresMs, which may be Infinity' : ''
-    const text = `set() of ${key} in the map ${this.#name} has removed ${what}: use update() to keep the rest of an entry${more}`
+  /** Warns that set() has removed a field that the validator hides from the program. */
+  handleDropped(key: string, field: string): void {
+    const text = `set() of ${key} in the map ${this.#name} has removed its field ${field}, which the option keys hides: use update() to keep the rest of an entry`
     this.#scope.emitWarning('map-overwritten', text)
   }
 

@@ -55,7 +55,7 @@ export interface ValueMapOptions<Input, Output> extends Omit<MapOptions, 'keys'>
 export interface MapSetOptions {
   /**
    * The key is deleted after this time. Time does not count while all holders are off. Default:
-   * never, with a warning if the key had an expiry.
+   * never. If the key expires already, set() rejects without this option, which may be Infinity.
    */
   readonly expiresMs?: number | undefined
 }

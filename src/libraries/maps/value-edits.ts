@@ -1,10 +1,10 @@
 // Turns the arguments of set() and update() into the content of an entry, and warns if set() drops
-// a hidden field or an expiry.
+// a hidden field.
 
 import type { Path } from '../../../protocol/base/plain-data.ts'
 import { decodedOf, type Entry } from '../../../protocol/maps/entry.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
-import { isPromise, type KeyValidators, UsageError, warnOfDates } from '../kit.ts'
+import { checkJsonWrite, isPromise, type KeyValidators, UsageError, warnOfDates } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import { MapError } from './errors.ts'
 import { encodeMapValue, expiresMsOf } from './options.ts'
@@ -34,9 +34,12 @@ export class Edits {
     const value = this.encode(key, given)
     return () => {
       const stored = this.#view.storedOf(key)
+      if (!mentionsExpiry && Number.isFinite(stored?.expiresAt)) {
+        const text = `${key} in the map ${this.#context.name} expires, so it was not changed: use update() to keep its expiry, or pass expiresMs, which may be Infinity`
+        throw new MapError('expiring', text, [key])
+      }
       const hidden = stored && this.#droppedFrom(stored, value)
-      const losesExpiry = !mentionsExpiry && Number.isFinite(stored?.expiresAt)
-      if (hidden || losesExpiry) this.#context.reports.handleDropped(key, hidden, losesExpiry)
+      if (hidden !== undefined) this.#context.reports.handleDropped(key, hidden)
       return { value, expiresMs }
     }
   }
@@ -63,23 +66,26 @@ export class Edits {
         )
       }
       const leftMs = Math.max(1, Math.ceil(stored.expiresAt - clock.now()))
-      return { value: this.encode(key, changed), expiresMs: Number.isFinite(leftMs) ? leftMs : 0 }
+      const value = this.encode(key, changed, decodedOf(stored))
+      return { value, expiresMs: Number.isFinite(leftMs) ? leftMs : 0 }
     }
   }
 
   /**
-   * Encodes a value.
+   * Encodes a value without the fields that its validator strips.
+   * @param stored the value that an update() edits, whose fields stay.
    * @throws UsageError if it cannot be encoded, or the validator refuses it; MapError if it is too
    *   large.
    */
-  encode(key: string, value: unknown): Uint8Array {
+  encode(key: string, given: unknown, stored?: unknown): Uint8Array {
     const dates: Path[] = []
-    const data = encodeMapValue(key, value, dates)
-    // Validate the value after a JSON round trip, because that is what readers get.
-    const validated = this.#validators?.check(key, decodeValue(data))
+    const data = encodeMapValue(key, given, dates)
+    const checked =
+      this.#validators &&
+      checkJsonWrite(this.#validators, key, { given, received: decodeValue(data), dates, stored })
     if (dates.length > 0)
-      warnOfDates(this.#context.scope.lyre, `the value of ${key}`, dates, validated)
-    return data
+      warnOfDates(this.#context.scope.lyre, `the value of ${key}`, dates, checked?.output)
+    return checked?.isChanged ? encodeMapValue(key, checked.sent) : data
   }
 
   #droppedFrom(stored: Entry, data: Uint8Array): string | undefined {

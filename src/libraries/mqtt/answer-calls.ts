@@ -135,7 +135,7 @@ class RunningCalls {
 
     this.#bytes += bytes
     try {
-      const options = { peer, timeoutMs, findMs: FIND_MS, signal }
+      const options = { ...(peer !== undefined && { peer }), timeoutMs, findMs: FIND_MS, signal }
       const result = await methodOf(
         use(this.#caller, defineService(service), options),
         method,

@@ -7,21 +7,18 @@ import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import { beginAttempt, type CallSite, Scope } from '../kit.ts'
 import { Call } from './call.ts'
 import type { Hub } from './call-hub.ts'
+import type { Reply } from './collect.ts'
 import { CallError, errorOf, withOrigin } from './errors.ts'
 import type { OpenCallToAll } from './last-calls.ts'
 import type { CallTarget } from './remote-proxy.ts'
+import { Replies } from './replies.ts'
 import { ValueStream } from './value-stream.ts'
-
-/** What one peer answered: `value`, or `error` if the call failed there or could not reach it. */
-export interface Reply<Value> {
-  readonly peer: Peer
-  readonly value?: Value
-  readonly error?: Error
-}
 
 /** Calls the known servers at once, and the others as they announce themselves. */
 export class CallToAll implements OpenCallToAll {
   readonly replies = new ValueStream<Reply<unknown>>(() => this.#cancel())
+  /** What the program gets. */
+  readonly answer: Replies
   readonly #hub: Hub
   readonly #target: CallTarget
   readonly #args: readonly unknown[]
@@ -52,6 +49,7 @@ export class CallToAll implements OpenCallToAll {
     this.#target = target
     this.#args = args
     this.#site = site
+    this.answer = new Replies(this.replies, target, site)
     hub.lastCalls.toAll.add(this)
     const { service } = target
     if (hub.discoveryWait.isCurrent(service) && hub.serversOf(service).length > 0) this.#callNew()
@@ -156,7 +154,10 @@ export class CallToAll implements OpenCallToAll {
       this.#hub,
       { ...this.#target, uuid: peer.uuid },
       {
-        begin: () => this.#forgetIfDelivered(),
+        begin: () => {
+          this.#forgetIfDelivered()
+          this.answer.handleStream()
+        },
         offer: (wanted) => replies.offer(wanted),
         push: (value, taken) => replies.push({ peer, value }, taken),
         end,

@@ -32,7 +32,7 @@ import {
 } from './errors.ts'
 import type { UnreadValue } from './json-guard.ts'
 import type { CallTarget } from './remote-proxy.ts'
-import { validate } from './service.ts'
+import { strip, validate } from './service.ts'
 
 /** A call of the application, from its arguments to its answer. */
 export class Call implements CallReceiver {
@@ -86,21 +86,30 @@ export class Call implements CallReceiver {
   start(args: readonly unknown[]): void {
     if (!this.#listen()) return
     try {
-      // Validate only to fail early. The original arguments are sent, because the peer runs the
-      // validator itself.
-      const valid = validate(this.#target.options.arguments, args, 'arguments')
-      const isHeld = isPromise(valid)
-      if (isHeld) {
-        valid.then(
-          () => this.#call !== undefined && this.#hub.release(this.#call),
-          (error) => this.#refuse(error),
-        )
-      }
-      this.#send(args, isHeld)
+      // The validator's output is not sent, because the peer runs the validator itself.
+      const valid = strip(this.#target.options.arguments, args, 'arguments')
+      if (isPromise(valid)) {
+        valid
+          .then(({ isChanged }) => this.#release(isChanged))
+          .then(undefined, (error) => this.#refuse(error))
+        this.#send(args, true)
+      } else this.#send(valid.sent as readonly unknown[], false)
     } catch (error) {
       if (error instanceof CallError) error.message += adviceOnSignal(args)
       this.#refuse(error)
     }
+  }
+
+  /** Sends a call that has waited for its asynchronous validator. */
+  async #release(hasStrippedFields: boolean): Promise<void> {
+    const call = this.#call
+    if (call === undefined) return
+    if (hasStrippedFields) {
+      // Strip the call's own copy, because the program may have changed its buffers by now.
+      const { sent } = await strip(this.#target.options.arguments, call.args, 'arguments')
+      call.args = sent as readonly unknown[]
+    }
+    if (!this.#isOver) this.#hub.release(call)
   }
 
   /** The application no longer waits for the answer. */

@@ -16,15 +16,16 @@ import {
   type Subscription,
   subscription,
   UsageError,
-  usageWarningsOf,
   warnOfUnknownOptions,
 } from '../kit.ts'
 import type { Server } from './announcements.ts'
 import { type Answer, AnswerFiller } from './answer.ts'
 import { Call } from './call.ts'
 import { callerHubOf, type Hub } from './call-hub.ts'
-import { CallToAll, type Reply } from './call-to-all.ts'
-import { type CallTarget, createRemote, TIMEOUT_MS } from './remote-proxy.ts'
+import { CallToAll } from './call-to-all.ts'
+import type { Reply } from './collect.ts'
+import { type CallTarget, checkPeerOption, createRemote, TIMEOUT_MS } from './remote-proxy.ts'
+import type { SuccessfulReply } from './replies.ts'
 import type { AnyService } from './service.ts'
 
 const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
@@ -50,7 +51,8 @@ export interface AllOptions {
 export interface UseOptions extends AllOptions {
   /**
    * Call only this peer: a peer, its uuid, its name or its stable id. If several have the name, the
-   * least busy of them. Default: the least busy one that serves the service.
+   * least busy of them. Without this option, calls go to the least busy peer that has the method.
+   * Undefined is an error.
    */
   readonly peer?: Uuid | string | Peer | undefined
 }
@@ -71,9 +73,9 @@ export type RemoteOfAll<Methods> = {
   readonly [Name in keyof Methods]: Methods[Name] extends (...args: infer Args) => infer Result
     ? (
         ...args: Args
-      ) => AsyncIterable<
-        Reply<[Result] extends [AsyncIterable<infer Value>] ? Value : Awaited<Result>>
-      >
+      ) => [Result] extends [AsyncIterable<infer Value>]
+        ? AsyncIterable<Reply<Value>>
+        : AsyncIterable<Reply<Awaited<Result>>> & Promise<SuccessfulReply<Awaited<Result>>[]>
     : never
 }
 
@@ -98,10 +100,7 @@ export function use<Methods extends object>(
   if (peer !== undefined && !isUuid(uuid) && (name ?? '') === '') {
     throw new UsageError(`peer has to be a peer, its uuid or its name, not ${String(peer)}`)
   }
-  if (peer === undefined && 'peer' in options) {
-    const text = `the option peer of use() is undefined, so calls of ${service?.name} run on any peer that serves it: pass the name or uuid of the peer, or leave the option out`
-    usageWarningsOf(lyre).warnSoon('peer-undefined', text)
-  }
+  checkPeerOption(options, service)
 
   const remote = createRemote(
     service,
@@ -135,9 +134,8 @@ function startCall(hub: Hub, target: CallTarget, args: readonly unknown[], site:
  * Like use(), but each call goes to all nodes that serve the service, also to those that this node
  * has not heard yet. The loop gets a reply from each of them, also if the call failed there; of a
  * stream it gets a reply for each value. A node that may serve it and cannot be reached gives a
- * reply with the error `unreachable`. If no node serves it within `findMs`, the loop throws. Read
- * the replies with collect() or `for await`, because a plain `await` returns at once and hides each
- * failure.
+ * reply with the error `unreachable`. If no node serves it within `findMs`, the loop throws.
+ * Awaiting a call gives all replies, or rejects with a RepliesError if one of them is an error.
  */
 export function all<Methods extends object>(
   lyre: Lyre,
@@ -153,7 +151,7 @@ export function all<Methods extends object>(
   const remote = createRemote(
     service,
     options,
-    (target, args, site) => new CallToAll(hub, { target, args, site, isPatient }).replies,
+    (target, args, site) => new CallToAll(hub, { target, args, site, isPatient }).answer,
   )
   hub.expect(service.name, options.timeoutMs ?? TIMEOUT_MS)
   return remote as RemoteOfAll<Methods>

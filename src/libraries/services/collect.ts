@@ -2,7 +2,13 @@
 
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { UsageError } from '../kit.ts'
-import type { Reply } from './call-to-all.ts'
+
+/** What one peer answered: `value`, or `error` if the call failed there or could not reach it. */
+export interface Reply<Value> {
+  readonly peer: Peer
+  readonly value?: Value
+  readonly error?: Error
+}
 
 /** A reply of one peer. A check of `error` narrows the type of `value`. */
 export type SettledReply<Value> =
@@ -12,13 +18,14 @@ export type SettledReply<Value> =
 /**
  * Waits for all replies of a call: `await collect(all(lyre, lamp).off())`. A failure at one peer is
  * a reply with an `error`.
+ * @param replies the call, or what awaiting it has given.
  * @throws as a loop over the replies does, such as the CallError `unserved` if no peer serves the
  *   method.
  */
 export async function collect<Value>(
-  replies: AsyncIterable<Reply<Value>>,
+  replies: AsyncIterable<Reply<Value>> | readonly SettledReply<Value>[],
 ): Promise<SettledReply<Value>[]> {
-  if (typeof replies?.[Symbol.asyncIterator] !== 'function')
+  if (!Array.isArray(replies) && !(Symbol.asyncIterator in Object(replies)))
     throw new UsageError('collect() takes a call of all(), as in collect(all(lyre, lamp).off())')
 
   const collected: SettledReply<Value>[] = []

@@ -1,7 +1,9 @@
 // The errors of calls.
 
+import { isObject } from '../../../protocol/base/plain-data.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { CallFailure, CallRequest } from '../../../protocol/services/caller.ts'
+import { showExactData } from '../../../protocol/services/exact-shouts.ts'
 import {
   type CallSite,
   describeAbsence,
@@ -10,12 +12,14 @@ import {
   withoutOwnSecrets,
   withSite,
 } from '../kit.ts'
+import { cleanText, cleanThrown, encodeThrown, withCause } from './thrown-errors.ts'
 import { type CallerKnowledge, whyUnserved } from './unserved-causes.ts'
 
 /**
  * A call failed. If the handler threw an error, `code` is the code of that error; without a code,
- * it is `failed`. Other codes: `unserved`: no peer serves it. `unreachable`, only from all(): a
- * node that may serve it did not answer. `exit`: the peer exited, and may have run it or not.
+ * it is `failed`, and `cause` is a copy of what was thrown. Other codes: `unserved`: no peer serves
+ * it. `unreachable`, only from all(): a node that may serve it did not answer. `exit`: the peer
+ * exited, and may have run it or not.
  * `stop`: this node stopped.
  * `lost`: it ran, but its answer was lost. `busy`: the peer has too many calls. `method`: the peer
  * has no such method. `arguments`, `result`: a validator refused them, they cannot travel, or they
@@ -112,7 +116,7 @@ export function errorOf(
     case 'refusal':
       return asRefusal(new CallError(failure.code, `${name} ${failure.text}`, peer))
     case 'error':
-      return new CallError(failure.code, failure.text, peer)
+      return withCause(new CallError(failure.code, failure.text, peer), failure.thrown)
   }
 }
 
@@ -170,12 +174,24 @@ export function adviceOnSignal(args: readonly unknown[]): string {
 /** The code and text of a handler's error, which are sent to the caller. The stack is not sent. */
 export function describeError(error: unknown): { readonly code: string; readonly text: string } {
   try {
-    const { code = 'failed', message = String(error) }: Partial<CallError> = Object(error)
+    const { code, message }: Partial<CallError> = Object(error)
     return {
-      code: withoutOwnSecrets(String(code), 'code'),
-      text: withoutOwnSecrets(String(message)),
+      code: withoutOwnSecrets(String(isObject(code) ? 'failed' : (code ?? 'failed')), 'code'),
+      text: typeof message === 'string' ? cleanText(message) : textOf(error),
     }
   } catch {
     return { code: 'failed', text: 'the handler threw something that has no text' }
   }
+}
+
+function textOf(thrown: unknown): string {
+  const hasOwnText =
+    typeof Object(thrown).toString === 'function' && !String(thrown).includes('[object ')
+  return hasOwnText ? cleanText(String(thrown)) : showExactData(cleanThrown(thrown) ?? {})
+}
+
+/** What the caller gets as `cause`. The node of a tab passes on what the tab has thrown. */
+export function thrownOf(error: unknown): string | undefined {
+  const isPassedOn = error instanceof CallError && error.service === undefined
+  return encodeThrown(isPassedOn ? error.cause : error)
 }

@@ -5,7 +5,15 @@ import type { Callee, IncomingCall, Outcome } from '../../../protocol/services/c
 import { isPromise, type Lyre, noteDone, type Scope, type SendQueues, UsageError } from '../kit.ts'
 import type { AnswerPacer } from './answer-pacer.ts'
 import { type CallMeter, NAMELESS } from './call-metrics.ts'
-import { CallError, describeError, noMethod, whyBlocked, whyNotSent, whyUnread } from './errors.ts'
+import {
+  CallError,
+  describeError,
+  noMethod,
+  thrownOf,
+  whyBlocked,
+  whyNotSent,
+  whyUnread,
+} from './errors.ts'
 import { HandlerFailures } from './handler-failures.ts'
 import { HandlerStream } from './handler-stream.ts'
 import {
@@ -16,8 +24,7 @@ import {
   isStream,
   type ServedService,
 } from './handlers.ts'
-import { withoutStripped } from './result-filter.ts'
-import { optionsOf, validate } from './service.ts'
+import { optionsOf, strip, validate } from './service.ts'
 import { ValidationOrder } from './validation-order.ts'
 
 /**
@@ -230,7 +237,9 @@ export class Runner {
 
   #stripped({ call, served }: Run, value: unknown): unknown {
     const { result } = optionsOf(served.service, call.method)
-    return result === undefined ? value : withoutStripped(result, value)
+    if (result === undefined) return value
+    const stripped = strip(result, value, 'result')
+    return isPromise(stripped) ? stripped.then(({ sent }) => sent) : stripped.sent
   }
 
   async #stream(run: Run, values: AsyncIterable<unknown>): Promise<Outcome> {
@@ -306,7 +315,7 @@ export class Runner {
     if (run.isHurried && isAbortError && !call.isAborted) this.#callee.drop(call)
     const isCancelled = call.isAborted && isAbortError
     if (!isCancelled) this.#failures.report(error, served, call.method, context.peer)
-    this.#finish(run, { type: 'error', ...describeError(error) })
+    this.#finish(run, { type: 'error', ...describeError(error), thrown: thrownOf(error) })
   }
 
   /** Answers a call that reaches no handler. */

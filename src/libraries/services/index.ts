@@ -18,7 +18,6 @@ export type {
 export type { SchemaIssue, SchemaResult, StandardSchema } from '../kit.ts'
 export { type DescriptionWatch, watchDescriptions } from '../kit.ts'
 export type { Server } from './announcements.ts'
-export type { Reply } from './call-to-all.ts'
 export {
   type AllOptions,
   all,
@@ -30,7 +29,7 @@ export {
   use,
   watchServers,
 } from './client.ts'
-export { collect, type SettledReply } from './collect.ts'
+export { collect, type Reply, type SettledReply } from './collect.ts'
 export { CallError } from './errors.ts'
 export type { CallContext, FailedCall, ServeOptions } from './handlers.ts'
 export type {
@@ -43,6 +42,7 @@ export type {
   ValidatorOf,
 } from './method-types.ts'
 export { methodOf, type RemoteMethod } from './remote-proxy.ts'
+export { RepliesError, type SuccessfulReply } from './replies.ts'
 export type { Implementation, Served, Serving } from './serve.ts'
 export {
   type AnyService,

@@ -65,6 +65,14 @@ const FRAMEWORK_NAMES: ReadonlySet<string> = new Set([
 /** All copies of Lyre in a program share this symbol. */
 const METHOD_OF = Symbol.for('lyre.methodOf')
 
+/** @throws UsageError if the program has looked up a peer in vain, and so means no other one. */
+export function checkPeerOption(options: { readonly peer?: unknown }, service: AnyService): void {
+  if (options.peer !== undefined || !('peer' in options)) return
+  throw new UsageError(
+    `the option peer of use() is undefined, so calls of ${service?.name} would run on any peer: pass the name of the peer, or leave the option out`,
+  )
+}
+
 /** @throws UsageError if an option is wrong. */
 export function createRemote(service: AnyService, options: SharedOptions, start: Start): object {
   checkService(service)

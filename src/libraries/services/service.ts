@@ -1,5 +1,6 @@
 // The definition of a service, which its callers and its servers share.
 
+import { isObject } from '../../../protocol/base/plain-data.ts'
 import { NAME_BYTES_MAX } from '../../../protocol/services/calls.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
 import {
@@ -8,9 +9,11 @@ import {
   isPromise,
   type SchemaResult,
   type StandardSchema,
+  type Stripped,
   shown,
   UsageError,
   warnOfUnknownOptions,
+  withoutStripped,
 } from '../kit.ts'
 import { CallError } from './errors.ts'
 import type {
@@ -127,6 +130,21 @@ export function optionsOf({ methods }: AnyService, method: string): MethodOption
 const METHOD_OPTIONS = { idempotent: true, oneAtATime: true, arguments: true, result: true }
 const INFERRED_OPTIONS = { ...METHOD_OPTIONS, stream: true }
 const NO_OPTIONS: MethodOptions = {}
+
+/**
+ * Validates what this side is about to send, and removes the fields that the validator strips.
+ * @throws as validate() does.
+ */
+export function strip(
+  schema: StandardSchema | undefined,
+  value: unknown,
+  code: 'arguments' | 'result',
+): Stripped | PromiseLike<Stripped> {
+  // A primitive has no fields, and its receiver validates it.
+  if (schema === undefined || !isObject(value))
+    return { sent: value, output: value, isChanged: false }
+  return withoutStripped(value, (tried) => validate(schema, tried, code))
+}
 
 /**
  * Validates a value.

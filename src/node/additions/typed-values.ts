@@ -2,7 +2,7 @@
 
 import type { Path } from '../../../protocol/base/plain-data.ts'
 import type { PeerValue } from '../../../protocol/values/peer-values.ts'
-import { decodeValue, encodeValueOrThrow } from '../../../protocol/values/values.ts'
+import { decodeValue } from '../../../protocol/values/values.ts'
 import { jsonSchemaOf } from '../../base/json-schema.ts'
 import { warnOfMqttPattern } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
@@ -13,6 +13,7 @@ import type { ValueEvent } from '../reporting/events.ts'
 import { listen } from '../reporting/library-listeners.ts'
 import { Warnings } from '../reporting/warnings.ts'
 import { warnOfDates } from '../usage-warnings/dates.ts'
+import { checkJsonWrite } from '../values/json-writes.ts'
 import {
   type InputAt,
   type KeyedValue,
@@ -26,7 +27,7 @@ import {
   type PatternsAt,
 } from '../values/key-validators.ts'
 import { topicOf, ValidatedValues } from '../values/validated-values.ts'
-import type { ValueOptions } from '../values/values.ts'
+import { encodeOwnValue, type ValueOptions } from '../values/values.ts'
 
 /** A peer's value that passed its validator. Checking `key` narrows the type of `value`. */
 export type TypedValue<Keys, Pattern = '*'> = Omit<PeerValue, 'key' | 'value'> &
@@ -109,16 +110,20 @@ class NodeValues extends ValidatedValues {
   }
 
   set(key: string, value: unknown, options?: ValueOptions): void {
-    const dates: Path[] = []
-    const received = asReceived(value, dates)
-    if (value === undefined) this.#validators.checkKey(key)
-    else
-      warnOfDates(this.#lyre, `the value of ${key}`, dates, this.#validators.check(key, received))
-    // The node knows no validator, and would warn of each Date.
-    this.#lyre.set(key, dates.length > 0 ? received : value, options)
+    this.#validators.checkKey(key)
+    this.#lyre.set(key, value === undefined ? undefined : this.#prepare(key, value), options)
     if (this.#isWriter) return
     this.#isWriter = true
     this.#describe()
+  }
+
+  /** @returns what peers get. */
+  #prepare(key: string, given: unknown): unknown {
+    const dates: Path[] = []
+    const received = decodeValue(encodeOwnValue(key, given, dates))
+    const { sent, output } = checkJsonWrite(this.#validators, key, { given, received, dates })
+    warnOfDates(this.#lyre, `the value of ${key}`, dates, output)
+    return sent
   }
 
   /** A program may read a key of its peers with other validators, so those that write win. */
@@ -140,18 +145,6 @@ class NodeValues extends ValidatedValues {
   want(keys: string | readonly string[] = this.#validators.patterns): () => void {
     for (const key of [keys].flat()) this.isKey(key)
     return this.#lyre.want(keys)
-  }
-}
-
-/**
- * Peers validate a value after its JSON round trip, in which a Date becomes a string, for example.
- */
-function asReceived(value: unknown, dates: Path[]): unknown {
-  try {
-    return decodeValue(encodeValueOrThrow(value, dates))
-  } catch {
-    // The value cannot be encoded. Pass it on unchanged, so that the node's set() reports why.
-    return value
   }
 }
 

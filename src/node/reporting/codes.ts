@@ -234,7 +234,7 @@ interface Codes {
    */
   'map-conflict': Code<'status' | 'event', 'warning' | 'problem'>
   /**
-   * `set()` has removed an expiry, or a field that the validator hides: use `update()`.
+   * `set()` has removed a field that the validator hides: use `update()`.
    * @see docs/guide/maps.md#change-a-map
    */
   'map-overwritten': Code<'event'>
@@ -445,7 +445,7 @@ interface Codes {
    * `typedGroup()` ignores a shout of a peer, because it is not JSON or fails its validator.
    * @see docs/reference/api.md#typed-groups
    */
-  'shout-invalid': Code<'event'>
+  'shout-invalid': Code<'status' | 'event', 'problem'>
 
   // Mistakes of a program.
 
@@ -513,11 +513,6 @@ interface Codes {
    * @see docs/reference/api.md#traps
    */
   'level-unknown': Code<'event'>
-  /**
-   * The option `peer` of `use()` is undefined.
-   * @see docs/reference/api.md#traps
-   */
-  'peer-undefined': Code<'event'>
   /**
    * The name of a group has a wildcard of MQTT.
    * @see docs/reference/api.md#traps

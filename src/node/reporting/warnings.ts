@@ -40,7 +40,7 @@ export interface WarningOptions extends Omit<ProblemOptions, 'topic' | 'lastsMs'
 
 const MINUTE_MS = 60_000
 /** How long a failure reported with warn() stays listed as a problem after its last occurrence. */
-const PASSING_MS = 50_000
+export const PASSING_MS = 50_000
 const TOPICS_MAX = 256
 const TOPIC_LENGTH_MAX = 600
 

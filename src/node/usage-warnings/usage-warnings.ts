@@ -13,7 +13,6 @@ const USAGE_WARNING_CODES = [
   'queue-long',
   'work-unsent',
   'level-unknown',
-  'peer-undefined',
   'group-wildcard',
   'date-as-string',
   'feed-unfetched',

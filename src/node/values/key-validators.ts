@@ -10,6 +10,7 @@ import {
   type SchemaOutput,
   type StandardSchema,
 } from '../../base/standard-schema.ts'
+import { type IsKept, type Stripped, withoutStripped } from '../../base/stripped-fields.ts'
 import { UsageError } from '../../errors.ts'
 
 /**
@@ -108,8 +109,9 @@ export type Validated =
     }
 
 /**
- * The validators of the option `keys`. Writers validate a value and send it as it was given.
- * Readers validate it again and show the result, so a validator may transform it.
+ * The validators of the option `keys`. Writers validate a value and send it as it was given, except
+ * for the fields that the validator strips. Readers validate it again and show the result, so a
+ * validator may transform it.
  */
 export class KeyValidators {
   /** The keys and patterns, as they were given. */
@@ -188,14 +190,17 @@ export class KeyValidators {
 
   /**
    * Checks a value that the program writes.
-   * @returns what readers get.
    * @throws UsageError if its key has no validator, or if the validator refuses it.
    */
-  check(key: string, value: unknown): unknown {
+  strip(key: string, value: unknown, isKept?: IsKept): Stripped {
     this.checkKey(key)
-    const valid = this.validate(key, value)
-    if (valid.failure !== undefined) throw new UsageError(valid.failure)
-    return valid.value
+    const outputOf = (tried: unknown): unknown => {
+      const valid = this.validate(key, tried)
+      if (valid.failure !== undefined) throw new UsageError(valid.failure)
+      if (isPromise(valid.value)) throw new UsageError(`the validator of ${key} gives a promise`)
+      return valid.value
+    }
+    return withoutStripped(value, outputOf, isKept) as Stripped
   }
 
   #unnamed(key: unknown): string {

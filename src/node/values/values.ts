@@ -218,7 +218,7 @@ export class Values {
       throw new UsageError(`ageMs has to be a number from 0, not ${String(ageMs)}`)
     }
 
-    const data = value === undefined ? undefined : encode(key, value, dates)
+    const data = value === undefined ? undefined : encodeOwnValue(key, value, dates)
     const at = this.#node.clock.now() - ageMs
     const exceeded = this.#own.set(key, data && { data, group, keepMs: Math.round(keepMs), at })
     if (exceeded?.limit === 'count') {
@@ -439,7 +439,8 @@ export class Values {
   }
 }
 
-function encode(key: string, value: unknown, dates: Path[] | undefined): Uint8Array {
+/** @throws UsageError that names what cannot be a value. */
+export function encodeOwnValue(key: string, value: unknown, dates: Path[] | undefined): Uint8Array {
   try {
     return encodeValueOrThrow(value, dates)
   } catch (cause) {

@@ -26,7 +26,7 @@ t.test('each check for objects accepts less than the one before', async (t) => {
 t.test('bytes are found anywhere in data', async (t) => {
   const bytes = new Uint8Array(2)
   for (const data of [bytes, [1, bytes], { a: { b: [bytes] } }]) t.equal(hasBytes(data), true)
-  for (const data of [1, 'a', null, undefined, [1, 'b'], { a: { b: [] } }]) {
+  for (const data of [1, 'a', null, [1, 'b'], { a: { b: [] } }]) {
     t.equal(hasBytes(data), false)
   }
 })
@@ -46,7 +46,7 @@ t.test('what JSON can hold becomes what JSON makes of it', async (t) => {
   }
   class Empty {}
   const data = {
-    ...{ at: new Date(0), gone: undefined, act() {}, list: [undefined, new Array(1)] },
+    ...{ at: new Date(0), gone: undefined, act() {}, list: [null] },
     ...{ boxes: [Object('a'), Object(1)], url: new URL('http://a/'), point: new Point() },
     ...{ empty: new Empty(), bare: Object.create(null), key: { toJSON: (key) => key } },
     ...JSON.parse('{"__proto__":{"a":1}}'),
@@ -80,10 +80,26 @@ t.test('what would arrive as garbage is named, with its place', async (t) => {
     [nameless, 'an instance of Odd'],
     [() => {}, 'a function'],
     [1n, 'a bigint'],
+    [undefined, 'undefined'],
+    [new Date(Number.NaN), 'an invalid Date'],
   ]) {
     t.throws(() => asJson({ list: [value] }), { message: `${name} at list[0] is no JSON data` })
   }
   const loop = { ['k'.repeat(200)]: [] }
   Object.values(loop)[0].push(loop)
   t.throws(() => asJson(loop), { message: /^the data at k+… refers to itself/ })
+})
+
+t.test('an instance is refused if it would lose a getter or an inherited field', async (t) => {
+  class Reading {
+    room = 'hall'
+    get celsius() {
+      return 21
+    }
+  }
+  const heir = Object.assign(Object.create({ celsius: 21 }), { room: 'hall' })
+  for (const value of [new Reading(), heir])
+    t.throws(() => asJson({ last: value }), /at last would lose its field celsius/)
+  const copied = Object.defineProperty(new Reading(), 'celsius', { value: 21, enumerable: true })
+  t.strictSame(asJson(copied), { room: 'hall', celsius: 21 })
 })

@@ -4,6 +4,7 @@ import t from 'tap'
 import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { storyOf } from '../../../sim/sweeps/result-formatting.ts'
+import { loadFile, saveFile } from '../../../src/index.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { play } from '../../support/scenarios.ts'
 import { playFile, writeProject } from './files/without-node.ts'
@@ -190,4 +191,33 @@ t.test('a message counts inside a text of JSON, but not in a record below a warn
     length: 1,
     0: /^2 SyntaxError/,
   })
+})
+
+t.test('a dropped typed shout is no work, and is reported with its line', async (t) => {
+  const main = `import { startLyre, typedGroup } from 'lyre'; const lyre = await startLyre()
+    const strict = { '~standard': { validate: () => ({ issues: [{ message: 'no heading' }] }) } }
+    typedGroup(lyre.on('warning', () => {}), 'positions', strict).subscribe(() => {})`
+  const file = writeProject(t, { 'main.mjs': main })
+  const fleet = scenario(({ program, always }) => {
+    always('nothing', () => true)
+    program('screen', file, { env: { LYRE_INTERFACE: 'eth0' } })
+    program('robot', ({ lyre }) => void lyre.every(1_000, () => lyre.shout('positions', '{}')))
+  })
+  const run = (options) =>
+    runScenario(fleet, planScenario(fleet, { seed: 1, faults: 'none', ...options }))
+  const { warnings, work } = await run({})
+  t.match(warnings, wholeList([/^screen dropped a shout .*main\.mjs:3:.*no heading/]))
+  t.match(work.programs, [{ program: 'screen', messages: 0 }])
+  t.equal((await run({ failOnErrors: true })).verdict, 'failed')
+})
+
+t.test('a failed check names no error that loadFile() or saveFile() has handled', async (t) => {
+  const { failure } = await play(({ program, eventually }) => {
+    eventually('an order arrives', () => false)
+    program('ada', async ({ lyre }) => {
+      await loadFile(lyre.disk, '/jobs.json')
+      await saveFile(lyre.disk, '/jobs.json', '[]')
+    })
+  })
+  t.strictSame([failure.kind, failure.caught], ['eventually', undefined])
 })

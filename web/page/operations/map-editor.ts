@@ -168,7 +168,10 @@ async function saveChange(
     return { kind: 'doubt', text: [...objections, ...doubts, 'Nothing was changed yet.'].join(' ') }
   }
 
-  const command = { mapSet: copy.name, ...entry, expiresMs: typed.expiresMs, replaces }
+  // The user has confirmed the loss of an expiry, which is among the doubts.
+  const expiresMs =
+    typed.expiresMs ?? (previous?.expiresInMs === undefined ? undefined : 'Infinity')
+  const command = { mapSet: copy.name, ...entry, expiresMs, replaces }
   const verb = objections.length > 0 || isExplained ? 'stored' : 'saved'
   const { kind, text } = await write(copy, command, `${label(settings.titleOf(key))} is ${verb}`)
   onWritten()

@@ -12,13 +12,13 @@ import {
   callContext,
   defineService,
   methodOf,
-  type Reply,
   type Serving,
   serve,
   servers,
   use,
 } from '../../../src/libraries/services/index.ts'
 import { excessOf } from '../../../src/libraries/services/json-guard.ts'
+import type { Replies } from '../../../src/libraries/services/replies.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../../shared/call-bridge.ts'
 import { errorToData } from '../../shared/json-encoding.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
@@ -119,7 +119,7 @@ export class TabNodeCalls {
     const options = { ...call.options, signal }
     if (!call.isForAll) return methodOf(use(this.#lyre, definition, options), method)(...args)
     const replies = methodOf(all(this.#lyre, definition, options), method)(...args)
-    return withPlainErrors(replies as AsyncIterable<Reply<unknown>>)
+    return withPlainErrors(replies as unknown as Replies)
   }
 
   #serve({ name, methods }: AnyService): void {
@@ -140,7 +140,9 @@ export class TabNodeCalls {
   }
 }
 
-async function* withPlainErrors(replies: AsyncIterable<Reply<unknown>>): AsyncIterable<unknown> {
-  for await (const reply of replies)
-    yield reply.error === undefined ? reply : { ...reply, error: errorToData(reply.error) }
+async function* withPlainErrors(replies: Replies): AsyncIterable<unknown> {
+  for await (const reply of replies) {
+    if (reply.error === undefined) yield { ...reply, isStream: replies.isStream }
+    else yield { ...reply, error: errorToData(reply.error) }
+  }
 }

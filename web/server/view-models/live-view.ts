@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
+import { readableContent } from '../../../protocol/services/exact-shouts.ts'
 import {
   type ExitCause,
   type Lyre,
@@ -366,7 +367,9 @@ function describe(event: WatchedEvent, host: Lyre): NewViewEvent {
 
 function quoteOf(content: readonly Uint8Array[]): string {
   const beginning = text(
-    content.slice(0, 4).map((frame) => frame.subarray(0, 4 * QUOTE_LENGTH_MAX + 4)),
+    readableContent(content)
+      .slice(0, 4)
+      .map((frame) => frame.subarray(0, 4 * QUOTE_LENGTH_MAX + 4)),
   )
   const quote = cut(beginning, QUOTE_LENGTH_MAX)
   const isBinary = quote.includes('\ufffd') || quote.includes('\0')

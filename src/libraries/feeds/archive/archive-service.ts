@@ -129,7 +129,10 @@ export async function* askLogger(
   }
 
   try {
-    for await (const bytes of use(lyre, service, { peer, signal }).read(query))
+    for await (const bytes of use(lyre, service, {
+      ...(peer !== undefined && { peer }),
+      signal,
+    }).read(query))
       yield parseForeignJson(fromUtf8(bytes), lyre.limits.jsonBytesMax) as ExportPart
   } catch (error) {
     if (codeOf(error) !== 'unserved') throw error

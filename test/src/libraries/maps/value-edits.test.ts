@@ -20,6 +20,28 @@ t.test('update() keeps the expiry, and the fields that its validator hides', asy
   t.same(door.all(), {})
 })
 
+t.test('update() strips a new field, and keeps a stored one that it moves', async (t) => {
+  const building = new Building(t)
+  const door = await building.open('door')
+  await door.set('guests', [ADA])
+  const desk = await building.open('desk', { schema: z.array(z.object({ name: z.string() })) })
+  const add = (guests) => [{ name: 'Eve', pin: '1234' }, ...guests]
+  await building.until(desk.map.update('guests', add))
+  await building.run(1_000)
+  t.same(door.all(), { guests: [{ name: 'Eve' }, ADA] })
+})
+
+t.test('set() of an expiring key has to say what the expiry is to be', async (t) => {
+  const building = new Building(t)
+  const door = await building.open('door')
+  await door.set('card/17', 'Ada', { expiresMs: 60_000 })
+  await t.rejects(door.set('card/17', 'Eve'), { reason: 'expiring', keys: ['card/17'] })
+  t.same(door.all(), { 'card/17': 'Ada' })
+  await building.run(61_000)
+  await door.set('card/17', 'Eve')
+  t.same(door.all(), { 'card/17': 'Eve' })
+})
+
 t.test('updates that overlap build on each other, also in several batches', async (t) => {
   const building = new Building(t)
   const { map } = await building.open('door')
@@ -71,17 +93,17 @@ t.test('set() warns only of what the program could not know that it removes', as
 
   const hour = { expiresMs: 3_600_000 }
   await replace('card/1', [ADA], [{ name: 'Eve' }])
-  await replace('card/2', [{ name: 'Ada', at: { door: 1 } }, hour], [{ name: 'Ada', at: {} }])
+  await replace('card/2', [{ name: 'Ada', at: { door: 1 } }], [{ name: 'Ada', at: {} }])
   await replace(
     'card/3',
-    [{ ...ADA, at: {} }, hour],
+    [{ name: 'Ada', at: {} }, hour],
     [ADA, { expiresMs: Number.POSITIVE_INFINITY }],
   )
 
   t.match(texts, {
     length: 2,
     0: /card\/1 .* its field pin,/,
-    1: /field at.door, .*and its expiry/,
+    1: /field at.door, /,
   })
 })
 

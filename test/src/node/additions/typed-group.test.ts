@@ -60,20 +60,22 @@ for (const [content, reason, schema] of [
   ['{"id":"secret"}', /the value of orders is invalid: value\.id/],
   ['secret', /it is not JSON$/],
   [Uint8Array.of(34, 255, 34), /it is not JSON$/],
+  ['\x01{"~secret":1}', /it is not JSON$/],
   [['{"id":1}', ''], /it is not exactly one frame$/],
   ['['.repeat(2_000), /more than 1000 levels of nesting$/],
   [`"${'x'.repeat(70_000)}"`, /the limit is 65536$/],
   ['{"id":1}', /the validator of orders has thrown/, throwing],
   ['{"id":1}', /has to be synchronous/, ORDER.refine(async () => true)],
 ]) {
-  t.test(`an invalid shout gives one warning and no problem: ${reason}`, async (t) => {
+  t.test(`an invalid shout gives one warning and a problem: ${reason}`, async (t) => {
     const { simulation, till, kitchen, orders, warnings } = await start(t, { schema })
     for (let count = 0; count < 100; count++) till.shout('orders', content)
     await simulation.run(1_000)
     t.match(warnings, wholeList([/^shout-invalid: a shout of till to orders is ignored/]))
     t.match(warnings[0], reason)
     t.notMatch(warnings[0], /secret/)
-    t.strictSame([orders, kitchen.problems()], [[], []])
+    t.strictSame(orders, [])
+    t.match(kitchen.problems(), wholeList([{ code: 'shout-invalid', subject: 'till orders' }]))
   })
 }
 
@@ -90,11 +92,25 @@ t.test('an invalid shout is printed once if no handler receives the warning', as
   t.match(printed.args().flat(), wholeList([line]))
 })
 
-t.test('a Date that only fails as a string gets the remedy', async (t) => {
-  const { till, shout } = await start(t)
-  const times = typedGroup(till, 'times', z.object({ at: z.date() }))
-  t.throws(() => times.shout({ at: new Date(0) }), /such as z\.coerce\.date\(\)$/)
-  t.throws(() => shout({ id: '1', at: new Date(0) }), /received string$/)
+t.test('a Date that the validator would not restore arrives as a Date', async (t) => {
+  for (const schema of [z.object({ at: z.date() }), z.custom()]) {
+    const { simulation, till, orders } = await start(t, { schema })
+    typedGroup(till, 'orders', schema).shout({ at: new Date(0) })
+    await simulation.run(100)
+    t.strictSame(orders, [['till', { at: new Date(0) }]])
+  }
+})
+
+t.test('the problem lasts until a while after the next valid shout', async (t) => {
+  const { simulation, till, kitchen, shout } = await start(t)
+  const countAfter = async (ms) => {
+    await simulation.run(ms)
+    return kitchen.problems().length
+  }
+  till.shout('orders', '{}')
+  t.equal(await countAfter(120_000), 1)
+  shout({ id: 1 })
+  t.strictSame([await countAfter(1_000), await countAfter(60_000)], [1, 0])
 })
 
 t.test('a node that was not awaited is named as the mistake', async (t) => {
@@ -106,7 +122,7 @@ t.test('the sender refuses a value that its receivers would ignore', async (t) =
   const { till, shout } = await start(t)
   const anything = typedGroup(till, 'orders', z.unknown())
   t.throws(() => shout({ id: '1' }), /not sent, because the value of orders is invalid/)
-  for (const value of [undefined, Number.NaN, new Map(), { photo: new Uint8Array(1) }])
+  for (const value of [() => {}, [Symbol()], { cache: new WeakMap() }])
     t.throws(() => anything.shout(value), UsageError)
   t.equal(till.diagnostics().messages.sent, 0)
 })
@@ -121,7 +137,8 @@ t.test('the policy of the group applies', async (t) => {
 const OWN_LINE = /\(at .*typed-group\.test\.ts:\d+:\d+\)$/
 const TRAPS = {
   'group-wildcard': ({ till }) => typedGroup(till, 'orders.*', ORDER).subscribe(() => {}),
-  'date-as-string': ({ till }) => typedGroup(till, 'times', z.unknown()).shout([new Date(0)]),
+  'date-as-string': ({ till }) =>
+    typedGroup(till, 'times', z.unknown()).shout([new Date(0), new URL('http://a/')]),
 }
 for (const [code, act] of Object.entries(TRAPS)) {
   t.test(`${code} comes with the line of the program`, async (t) => {

@@ -101,7 +101,6 @@ t.test('only a program itself is warned that a node emits no error', async (t) =
 })
 
 for (const [code, wrong, right] of [
-  ['peer-undefined', (lyre) => use(lyre, store, { peer: undefined }), (lyre) => use(lyre, store)],
   ['group-wildcard', (lyre) => lyre.join('rooms/+/door'), (lyre) => lyre.join('#general/c++')],
   ['group-wildcard', (lyre) => lyre.shout('rooms/#', 'x'), (lyre) => lyre.shout('C#', 'x')],
   ['group-wildcard', (lyre) => lyre.join('orders.*'), (lyre) => lyre.join('*')],

@@ -1,0 +1,186 @@
+// Removes the fields that a validator strips, so that they never leave the process. The validator's
+// output cannot be sent instead, because the receiver validates too, and would transform it twice.
+// Standard Schema does not say what it strips, so the search tries the data without each field.
+
+import { copyData, hasPlainFields, isCollection } from '../../protocol/base/data-copies.ts'
+import { isObject, type Path, tagOf } from '../../protocol/base/plain-data.ts'
+import { isSameOutput } from './same-output.ts'
+import { isPromise } from './standard-schema.ts'
+
+/** Valid data, ready to be sent. */
+export interface Stripped {
+  /** A copy of what was given, without the stripped fields. */
+  readonly sent: unknown
+  /** What the validator makes of it. */
+  readonly output: unknown
+  /** Whether a field was removed. */
+  readonly isChanged: boolean
+}
+
+/** Says that a field has to stay, even if the validator strips it. */
+export type IsKept = (path: Path, value: unknown) => boolean
+
+/** A field that the validator's output does not show. */
+interface Suspect {
+  readonly holder: object
+  readonly key: string
+  /** Fields of one kind, such as a column of all rows, mostly share their fate. */
+  readonly kind: string
+}
+
+/** Yields data to validate, and is resumed with the output or the error. */
+type Search<Result> = Generator<unknown, Result, unknown>
+
+/**
+ * Each trial validates all of the data, so large data gets fewer. These are the limits for the
+ * trials of whole kinds, and for the values that the trials of smaller parts validate together.
+ */
+const KINDS_MAX = 128
+const TRIED_VALUES_MAX = 20_000
+
+/**
+ * Validates data, and removes the fields that provably have no effect on the output.
+ * @param validate returns the output, or throws. If it returns a promise, so does this function.
+ * @throws what `validate` throws for the data as it was given; TypeError if it refers to itself.
+ */
+export function withoutStripped(
+  given: unknown,
+  validate: (value: unknown) => unknown,
+  isKept?: IsKept,
+): Stripped | PromiseLike<Stripped> {
+  const search = strip(copyData(given), isKept)
+
+  const run = (first: IteratorResult<unknown, Stripped>): Stripped | PromiseLike<Stripped> => {
+    let step = first
+    while (!step.done) {
+      let output: unknown
+      try {
+        output = validate(step.value)
+      } catch (error) {
+        step = search.throw(error)
+        continue
+      }
+      if (isPromise(output)) {
+        return output.then(
+          (valid) => run(search.next(valid)),
+          (error) => run(search.throw(error)),
+        )
+      }
+      step = search.next(output)
+    }
+    return step.value
+  }
+
+  return run(search.next())
+}
+
+/** The validator gets only copies, because some delete fields in place, or fill in defaults. */
+function* strip(value: unknown, isKept: IsKept | undefined): Search<Stripped> {
+  const output = yield copyData(value)
+  const { suspects, size } = findSuspects(value, output, isKept)
+  const removed: Suspect[][] = []
+  const result = (): Stripped => {
+    const isChanged = removed.length > 0
+    return { sent: isChanged ? without(value, removed.flat()) : value, output, isChanged }
+  }
+
+  function* tryRemoving(fields: Suspect[]): Search<boolean> {
+    const isNeedless = yield* keepsOutput(value, output, without(value, fields.concat(...removed)))
+    if (isNeedless) removed.push(fields)
+    return isNeedless
+  }
+
+  if (suspects.length === 0 || (yield* tryRemoving(suspects))) return result()
+
+  // A transformation reads fields that its output lacks, so try each kind, and then its parts.
+  const parts = byKind(suspects)
+  const trialsMax = Math.min(parts.length, KINDS_MAX) + TRIED_VALUES_MAX / size
+  for (const [index, part] of parts.entries()) {
+    if (index >= trialsMax) break
+    if ((yield* tryRemoving(part)) || part.length === 1) continue
+    const half = Math.ceil(part.length / 2)
+    parts.push(part.slice(0, half), part.slice(half))
+  }
+  return result()
+}
+
+/** Whether `reduced` gives the same output as `value`. */
+function* keepsOutput(value: unknown, output: unknown, reduced: unknown): Search<boolean> {
+  try {
+    const other = yield reduced
+    if (isSameOutput(output, output, other)) return true
+    // This comes after the trial, so that a default from the clock has changed here too.
+    const again = yield copyData(value)
+    return isSameOutput(output, again, other)
+  } catch {
+    return false
+  }
+}
+
+/** @returns also the number of values in the data. */
+function findSuspects(
+  data: unknown,
+  output: unknown,
+  isKept: IsKept | undefined,
+): { suspects: Suspect[]; size: number } {
+  const suspects: Suspect[] = []
+  const path: (string | number)[] = []
+  let size = 0
+
+  const visitAt = (key: string | number, value: unknown, shown: unknown): void => {
+    size++
+    if (!isObject(value)) return
+    path.push(key)
+    visit(value, shown)
+    path.pop()
+  }
+
+  const visit = (value: unknown, shown: unknown): void => {
+    if (isCollection(value)) {
+      const shownItems = isCollection(shown) ? [...shown] : []
+      for (const [index, item] of [...value].entries()) visitAt(index, item, shownItems[index])
+    } else if (hasPlainFields(value)) {
+      for (const [key, field] of Object.entries(value)) {
+        const shownField = fieldOf(shown, key)
+        if (!isShownAs(field, shownField) && !isKept?.([...path, key], field))
+          suspects.push({ holder: value, key, kind: `${path.length} ${key}` })
+        visitAt(key, field, shownField)
+      }
+    }
+  }
+
+  visit(data, output)
+  return { suspects, size }
+}
+
+const MISSING = Symbol('missing')
+
+function fieldOf(output: unknown, key: string): unknown {
+  if (!isObject(output)) return MISSING
+  if (Object.hasOwn(output, key)) return Reflect.get(output, key)
+  const map = output as ReadonlyMap<unknown, unknown>
+  return tagOf(output) === 'Map' && map.has(key) ? map.get(key) : MISSING
+}
+
+/** Another primitive of the same type may come from another item, if a list was sorted. */
+function isShownAs(field: unknown, shown: unknown): boolean {
+  if (shown === MISSING) return false
+  return isObject(field) || typeof field !== typeof shown || Object.is(field, shown)
+}
+
+/** The largest kinds come first. */
+function byKind(suspects: readonly Suspect[]): Suspect[][] {
+  const kinds = new Map<string, Suspect[]>()
+  for (const suspect of suspects) {
+    const ofKind = kinds.get(suspect.kind) ?? []
+    ofKind.push(suspect)
+    kinds.set(suspect.kind, ofKind)
+  }
+  return [...kinds.values()].sort((one, other) => other.length - one.length)
+}
+
+function without(value: unknown, fields: readonly Suspect[]): unknown {
+  const keys = new Map<object, Set<string>>()
+  for (const { holder, key } of fields) keys.set(holder, (keys.get(holder) ?? new Set()).add(key))
+  return copyData(value, (holder, key) => keys.get(holder)?.has(key) === true)
+}

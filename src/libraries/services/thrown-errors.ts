@@ -1,0 +1,143 @@
+// Carries what a handler has thrown to its caller: without stacks, with credentials masked, and
+// without the fields that cannot be sent.
+// Spec: calls.md 5.5.
+
+import { fromBase64, toBase64 } from '../../../protocol/base/base64.ts'
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import { hasPlainFields, isCollection } from '../../../protocol/base/data-copies.ts'
+import {
+  applyToJson,
+  defineField,
+  hasCustomToJson,
+  isError,
+  isObject,
+  tagOf,
+} from '../../../protocol/base/plain-data.ts'
+import { fromExactData, toExactData } from '../../../protocol/base/tagged-json.ts'
+import { THROWN_BYTES_MAX } from '../../../protocol/services/calls.ts'
+import { Credentials, withoutOwnSecrets } from '../kit.ts'
+
+const DEPTH_MAX = 16
+/** About what a value takes in addition to its text. */
+const VALUE_BYTES = 16
+/** A line of a stack in a text, as V8 writes it. */
+const STACK_LINE = /\n {4}at .*/g
+const LEFT_OUT = Symbol('left out')
+const credentials = /* @__PURE__ */ new Credentials()
+
+/** A text of an error, as it may leave the process. */
+export function cleanText(text: string): string {
+  return credentials.maskText(withoutOwnSecrets(text.replace(STACK_LINE, '')))
+}
+
+/** A copy of what can be sent. Undefined if that is nothing. */
+export function cleanThrown(thrown: unknown): unknown {
+  const cleaned = new Cleaner().clean(() => thrown)
+  return cleaned === LEFT_OUT ? undefined : cleaned
+}
+
+/** Undefined if nothing of it can be sent. */
+export function encodeThrown(thrown: unknown): string | undefined {
+  const cleaned = cleanThrown(thrown)
+  return cleaned === undefined ? undefined : encode(cleaned)
+}
+
+/** Gives an error the `cause` that encodeThrown() has encoded, unless that is unreadable. */
+export function withCause(error: Error, encoded: string | undefined): Error {
+  if (encoded === undefined) return error
+  try {
+    const cause = fromExactData(JSON.parse(encoded), (place) => fromBase64(place as string))
+    defineField(error, 'cause', cause, false)
+  } catch {
+    // The code and the text still say what has failed.
+  }
+  return error
+}
+
+function encode(value: unknown): string {
+  return JSON.stringify(toExactData(value, toBase64))
+}
+
+class Cleaner {
+  readonly #ancestors: object[] = []
+  /** The other half is a reserve for tags. */
+  #bytesLeft = THROWN_BYTES_MAX / 2
+
+  /** @param read a getter, toJSON() and a Proxy may all throw. */
+  clean(read: () => unknown): unknown {
+    const depth = this.#ancestors.length
+    try {
+      const value = read()
+      if (!isObject(value)) return this.#leaf(typeof value === 'string' ? cleanText(value) : value)
+      if (depth >= DEPTH_MAX || this.#ancestors.includes(value)) return LEFT_OUT
+      this.#spend(0)
+      this.#ancestors.push(value)
+      return this.#cleanObject(value, depth)
+    } catch {
+      return LEFT_OUT
+    } finally {
+      this.#ancestors.length = depth
+    }
+  }
+
+  #cleanObject(value: object, depth: number): unknown {
+    if (isError(value)) return this.#cleanError(value)
+    if (hasCustomToJson(value)) return this.clean(() => applyToJson(value, []))
+    // An instance in a field is mostly a socket or a client, but the thrown one is the message.
+    if (hasPlainFields(value) || (depth === 0 && tagOf(value) === 'Object'))
+      return this.#copyFields(value, Object.keys(value), {})
+    if (!isCollection(value)) return this.#leaf(value)
+
+    const tag = tagOf(value)
+    const items = this.#cleanItems([...value])
+    if (tag === 'Map') return new Map(items.filter(isPair).map(maskPair))
+    return tag === 'Set' ? new Set(items) : items
+  }
+
+  #cleanError(error: Error): Error {
+    const copy = new Error('')
+    const keys = new Set(['name', 'message', 'code', 'cause', 'errors', ...Object.keys(error)])
+    const present = [...keys].filter((key) => key in error)
+    return this.#copyFields(error, present, copy)
+  }
+
+  #copyFields<Copy extends object>(value: object, keys: readonly string[], copy: Copy): Copy {
+    for (const key of keys) {
+      if (key === 'stack') continue
+      const field = this.clean(() => {
+        this.#spend(utf8(JSON.stringify(key)).length)
+        return credentials.maskField(key, Reflect.get(value, key))
+      })
+      if (field !== LEFT_OUT) defineField(copy, key, field)
+    }
+    return copy
+  }
+
+  #cleanItems(items: readonly unknown[]): unknown[] {
+    const cleaned = items.map((item, index) => {
+      const before = items[index - 1]
+      const isCredential = typeof before === 'string' && credentials.isHeader(before)
+      return this.clean(() => (isCredential ? credentials.maskField(before, item) : item))
+    })
+    return cleaned.filter((item) => item !== LEFT_OUT)
+  }
+
+  /** @throws if it cannot be sent. */
+  #leaf(value: unknown): unknown {
+    this.#spend(utf8(encode(value)).length)
+    return value
+  }
+
+  #spend(bytes: number): void {
+    if (bytes + VALUE_BYTES > this.#bytesLeft) throw new RangeError('the error is too large')
+    this.#bytesLeft -= bytes + VALUE_BYTES
+  }
+}
+
+function isPair(item: unknown): item is [unknown, unknown] {
+  return Array.isArray(item) && item.length === 2
+}
+
+function maskPair([key, value]: [unknown, unknown]): [unknown, unknown] {
+  return [key, typeof key === 'string' ? credentials.maskField(key, value) : value]
+}
