@@ -89,7 +89,7 @@ class Cleaner {
     if (!isCollection(value)) return this.#leaf(value)
 
     const tag = tagOf(value)
-    const items = this.#cleanItems([...value])
+    const items = this.#cleanItems([...value].slice(0, this.#bytesLeft / VALUE_BYTES))
     if (tag === 'Map') return new Map(items.filter(isPair).map(maskPair))
     return tag === 'Set' ? new Set(items) : items
   }

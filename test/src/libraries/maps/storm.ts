@@ -191,8 +191,8 @@ export class Storm {
     const replaced = before && this.#writes.get(idOf(before))
     const id = idOf({ key, writer: lyre.name, writtenAt: Math.max(0, lyre.clock.wall()) })
     const isDelete = random.below(3) === 0
-    const expiresMs = random.pick([undefined, undefined, 15_000])
-    const endsAt = isDelete ? 0 : this.#simulation.now + (expiresMs ?? Number.POSITIVE_INFINITY)
+    const expiresMs = random.pick([Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 15_000])
+    const endsAt = isDelete ? 0 : this.#simulation.now + expiresMs
     const write = { key, id, endsAt, replaces: replaced ? [replaced.id, ...replaced.replaces] : [] }
     // A clock that stands before 1970 gives two writes the same id.
     if (this.#writes.has(id)) return undefined
