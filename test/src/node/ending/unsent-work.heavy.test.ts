@@ -316,7 +316,7 @@ for (const isRead of [false, true]) {
     await settle(run)
     run.simulation.pause(run.peer)
     const replies = WORK['a call to all'].give(run.lyre)
-    if (isRead) void replies.next()
+    if (isRead) void replies[Symbol.asyncIterator]().next()
     await run.stop()
     run.simulation.resume(run.peer)
     t.match(run.seen.texts.join(), isRead ? /^$/ : /lamp\.set .* display: .* for await/)
