@@ -3,7 +3,6 @@
 import { on, once } from 'node:events'
 import t from 'tap'
 import { openFeed } from '../../../../src/libraries/feeds/index.ts'
-import { defineService, use } from '../../../../src/libraries/services/index.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
@@ -19,8 +18,6 @@ async function begin(t, options = {}) {
   await lyre.start()
   return { simulation, lyre, bell: nodes[0], codes }
 }
-
-const store = defineService('store')
 
 for (const [name, options, act, expected] of [
   ['only sets values', {}, (lyre) => lyre.set('own', 1), ['values-unread']],
