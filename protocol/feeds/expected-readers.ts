@@ -20,6 +20,7 @@ export const NO_ORIGIN = '0'.repeat(16)
 export class ExpectedReaders {
   /** For each reader, its branch positions by origin. */
   readonly #readers = new Map<string, Map<string, readonly BranchPosition[]>>()
+  readonly #names = new Map<string, string>()
 
   constructor(acks: Iterable<Ack>) {
     const all = [...acks].filter(({ isTransient }) => !isTransient)
@@ -32,13 +33,19 @@ export class ExpectedReaders {
       // stored (feeds.md 7.6).
       if (folder !== NO_FOLDER) expected.delete(node)
     }
-    for (const { reader, origin, branchPositions } of all) {
+    for (const { reader, name, origin, branchPositions } of all) {
       if (!expected.has(reader)) continue
+      this.#names.set(reader, name)
       this.#readers.set(
         reader,
         (this.#readers.get(reader) ?? new Map()).set(origin, branchPositions),
       )
     }
+  }
+
+  /** The name of each reader, by its key. */
+  get names(): ReadonlyMap<string, string> {
+    return this.#names
   }
 
   has(reader: string): boolean {

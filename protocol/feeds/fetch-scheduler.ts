@@ -178,6 +178,14 @@ export class FetchScheduler {
     this.#due.add(origin)
   }
 
+  /** `heldOf` has changed without a delivery, so the holders that are followed get a new WANT. */
+  handleHeld(origin: string): void {
+    for (const source of this.#sources.of(origin)) {
+      if (source.request?.kind === 'follow') this.#withdraw(source)
+    }
+    this.#due.add(origin)
+  }
+
   /** What to work on next. Skip its numbers in `remote.finished`, and then call finish(). */
   take(): ReceivedDelivery | undefined {
     const delivery = this.#deliveries.first as ReceivedDelivery | undefined

@@ -71,7 +71,7 @@ export class LostEntries {
     this.#known.set(keeper, true)
     if (peer === undefined) return isNew
     this.#present.set(peer, keeper)
-    if (this.#absent.length === 0) this.#waitUntil(NEVER)
+    if (this.absentKeepers.length === 0) this.#waitUntil(NEVER)
     return isNew
   }
 
@@ -112,7 +112,17 @@ export class LostEntries {
     return subtract(damaged, this.#lost.get(id) ?? [])
   }
 
-  get #absent(): string[] {
+  /**
+   * Forgets a keeper, unless it is present.
+   * @returns whether it was known.
+   */
+  forgetKeeper(keeper: string): boolean {
+    if (!this.absentKeepers.includes(keeper)) return false
+    this.#known.delete(keeper)
+    return true
+  }
+
+  get absentKeepers(): string[] {
     const present = new Set(this.#present.values())
     return this.keepers.filter((keeper) => !present.has(keeper))
   }
@@ -124,7 +134,7 @@ export class LostEntries {
   #declareDamage(own: readonly StoredLog[], now: number): void {
     this.#isWithholding = false
     if (own.every((log) => this.withheldIn(log).length === 0)) return
-    const absent = this.#absent
+    const absent = this.absentKeepers
     if (absent.length > 0 && now < this.#waitEndsAt) {
       this.#isWithholding = true
       this.#waitUntil(Math.min(this.#waitEndsAt, now + DAMAGE_MS))

@@ -4,9 +4,10 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
+import { SetMap } from '../base/set-map.ts'
 import type { Ack, HeldLog, Want } from './feeds.ts'
 import { RANGES_MAX } from './field-codecs.ts'
-import { finishedIn, handledIn, upTo } from './history-comparison.ts'
+import { finishedIn, handledIn, tipOf, upTo } from './history-comparison.ts'
 import { coarsen, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 const PROGRESS_MAX = 1_024
@@ -65,15 +66,43 @@ export class PendingWants {
   }
 }
 
-/** The progress of readers or keepers in one log. */
+/** The sender of a WANT. */
+export interface Puller {
+  readonly uuid: Uuid
+  readonly name: string
+  /** The key of its acknowledgements, if it is a reader with a disk. */
+  readonly reader: string
+  readonly isTransient: boolean
+}
+
+/** What a writer knows of the nodes that can take some of its entries. */
+export interface Takers {
+  /** The recipient of the entries. Undefined if they are for all readers. */
+  readonly to: string | undefined
+  /** The acknowledgements of the other nodes that may read them. */
+  readonly acks: readonly Ack[]
+  /** The keys of the expected readers among these nodes. */
+  readonly readers: readonly string[]
+  /** Whether the writer knows a keeper with a disk. */
+  readonly hasKeeper: boolean
+}
+
+/** How far other nodes have fetched a log. */
+export interface Reach {
+  /** The writer may leave as far as the entries up to this number are concerned. */
+  readonly number: number
+  /** The number up to which each expected reader needs nothing from the writer. */
+  readonly readers: ReadonlyMap<string, number>
+}
+
+/** The progress of one reader or keeper in one log. */
 interface Share {
-  /**
-   * The highest entry number that these readers or keepers have finished, even if they skipped or
-   * deleted that entry.
-   */
+  /** The highest entry number that it has finished, even if it skipped or deleted that entry. */
   readonly reached: number
   readonly held: readonly Range[]
 }
+
+type PullerShare = Share & Puller & { readonly log: string }
 
 /**
  * Tracks how far other nodes have fetched this node's logs. A WANT implies that its sender has
@@ -81,34 +110,38 @@ interface Share {
  */
 export class FetchProgress {
   readonly #asked = new RecentMap<string, number>(PROGRESS_MAX)
-  /** The readers' progress in each log, both for all readers together and for each reader name. */
-  readonly #read = new RecentMap<string, Share>(PROGRESS_MAX)
+  /** Each reader's progress in each log. */
+  readonly #read = new RecentMap<string, PullerShare>(PROGRESS_MAX)
   /**
    * Each keeper's progress in each log. Only its latest WANT is used, because a keeper may delete
    * entries that it once had.
    */
-  readonly #kept = new RecentMap<string, Share & { log: string; name: string }>(KEEPERS_MAX)
+  readonly #kept = new RecentMap<string, PullerShare>(KEEPERS_MAX)
 
   /** For each log: the entries that any reader or keeper has ever fetched. */
   readonly #taken = new RecentMap<string, readonly Range[]>(PROGRESS_MAX)
 
-  /** @param name of the peer that sent the WANT. */
-  handleWant(peer: Uuid, name: string, want: Want): void {
+  handleWant(puller: Puller, want: Want): void {
     const { log, from, credit, isKeeper, held = upTo(from - 1) } = want
     if (credit === 0) return
-    const puller = `${log} ${peer} ${isKeeper}`
-    this.#asked.set(puller, Math.max(from - 1, this.#asked.get(puller) ?? 0))
+    const key = `${log} ${puller.uuid} ${isKeeper}`
+    this.#asked.set(key, Math.max(from - 1, this.#asked.get(key) ?? 0))
     this.#taken.set(log, coarsen(unite([...(this.#taken.get(log) ?? []), ...held]), RANGES_MAX))
-    const reached = held.length > 0 ? from - 1 : 0
     if (isKeeper) {
-      this.#kept.set(puller, { log, name, reached, held })
+      // A keeper leaves out its newest entries until it has synced them.
+      const reached = Math.min(from - 1, held.at(-1)?.last ?? 0)
+      this.#kept.set(key, { ...puller, log, reached, held })
       return
     }
-    for (const key of [log, `${log} ${name}`]) {
-      const known = this.#read.get(key) ?? { reached, held }
-      const all = unite([...known.held, ...held]).slice(-RANGES_MAX)
-      this.#read.set(key, { reached: Math.max(reached, known.reached), held: all })
-    }
+
+    const readerKey = `${log} ${puller.isTransient} ${puller.reader}`
+    const known = this.#read.get(readerKey)
+    this.#read.set(readerKey, {
+      ...puller,
+      log,
+      reached: Math.max(held.length > 0 ? from - 1 : 0, known?.reached ?? 0),
+      held: unite([...(known?.held ?? []), ...held]).slice(-RANGES_MAX),
+    })
   }
 
   /** Whether the reader or the keeper of one peer has finished the entries up to a number. */
@@ -117,32 +150,47 @@ export class FetchProgress {
   }
 
   /**
-   * The entry number up to which keepers and readers have fetched a log. If `to` is given, other
-   * readers are ignored (feeds.md 7.10).
+   * How far keepers and readers have fetched a log (feeds.md 7.10, 7.13 and 7.14).
    * @param needed the entries that some keeper or reader must really have received. Other entries
    *   may have been skipped or deleted.
-   * @param acks the acknowledgements of the same readers.
    */
-  reachedIn(
-    { id, epochRanges }: Pick<HeldLog, 'id' | 'epochRanges'>,
-    to: string | undefined,
+  reachIn(
+    { id, epochRanges, ranges }: Pick<HeldLog, 'id' | 'epochRanges' | 'ranges'>,
     needed: readonly Range[],
-    acks: readonly Ack[],
-  ): number {
-    const shares: Share[] = [...this.#kept.values()].filter(({ log }) => log === id)
-    const read = this.#read.get(to === undefined ? id : `${id} ${to}`)
-    if (read !== undefined) shares.push(read)
-    for (const { branchPositions } of acks) {
+    { to, acks, readers, hasKeeper }: Takers,
+  ): Reach {
+    const knowsDisk = hasKeeper || readers.length > 0
+    // A keeper cannot stand in for a recipient that has already handled its entry.
+    const countsTransientReaders = to === undefined ? !knowsDisk : readers.length === 0
+    const kept = [...this.#kept.values()].filter(
+      ({ log, isTransient }) => log === id && !(isTransient && knowsDisk),
+    )
+    const acknowledged = acks.map(({ reader, isTransient, branchPositions }) => {
       const held = handledIn(branchPositions, epochRanges)
-      if (held.length === 0) continue
-      shares.push({
-        reached: (finishedIn(branchPositions, epochRanges).at(-1) as Range).last,
-        held,
-      })
+      const finished = finishedIn(branchPositions, epochRanges)
+      const reached = held.length > 0 ? (finished.at(-1) as Range).last : 0
+      return { reader, isTransient, reached, held, finished }
+    })
+    const asking = [...this.#read.values()]
+      .filter(({ log, name }) => log === id && name === (to ?? name))
+      .map((share) => ({ ...share, finished: upTo(share.reached) }))
+    const read = [...asking, ...acknowledged].filter(
+      ({ isTransient }) => countsTransientReaders || !isTransient,
+    )
+
+    const finishedBy = new SetMap<string, Range>()
+    for (const { reader, finished } of read) {
+      for (const range of finished) finishedBy.add(reader, range)
     }
-    const reached = Math.max(0, ...shares.map((share) => share.reached))
-    const [missing] = subtract(needed, unite(shares.flatMap(({ held }) => held)))
-    return missing === undefined ? reached : Math.min(reached, missing.first - 1)
+    const keptUpTo = reachedBy(kept, needed)
+    const unkept = subtract(ranges, unite([...upTo(keptUpTo), ...kept.flatMap(({ held }) => held)]))
+    const each = (to === undefined ? readers : []).map((reader) => {
+      const [lacking] = subtract(unkept, unite(finishedBy.get(reader)))
+      return [reader, lacking === undefined ? tipOf(epochRanges) : lacking.first - 1] as const
+    })
+
+    const number = Math.min(reachedBy([...kept, ...read], needed), ...each.map(([, at]) => at))
+    return { number, readers: new Map(each) }
   }
 
   /**
@@ -164,4 +212,11 @@ export class FetchProgress {
       ({ log, reached, held }) => log === id && reached >= number && !rangeAt(held, number),
     )?.name
   }
+}
+
+/** The number up to which these readers and keepers have fetched a log together. */
+function reachedBy(shares: readonly Share[], needed: readonly Range[]): number {
+  const reached = Math.max(0, ...shares.map((share) => share.reached))
+  const [missing] = subtract(needed, unite(shares.flatMap(({ held }) => held)))
+  return missing === undefined ? reached : Math.min(reached, missing.first - 1)
 }

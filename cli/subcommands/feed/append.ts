@@ -2,7 +2,7 @@
 // to fetch the entries.
 
 import { andMore } from '../../../protocol/base/short-lists.ts'
-import { sanitize } from '../../../src/base/wording.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { parseData } from '../../../src/json-lines/argument-parser.ts'
 import { type BadLine, isBlank, readLines } from '../../../src/json-lines/line-reader.ts'
@@ -127,10 +127,16 @@ async function appendValues(
       }
 
       if (!isFetched && !signal.aborted) {
+        const lacking = feed.status().readers.filter(({ backlog }) => backlog > 0)
+        const names = lacking.map((reader) => sanitize(reader.name))
+        const notYet =
+          names.length > 0
+            ? `the entries wait in --state for these readers: ${listNames(names)}`
+            : 'no reader or keeper has fetched the entries yet; they wait in --state'
         warn(
           isEmpty
             ? 'nothing was appended, because the input had no value; entries of earlier calls still wait in --state'
-            : 'no reader or keeper has fetched the entries yet; they wait in --state',
+            : notYet,
         )
       }
       return isWhole ? 0 : 1
@@ -255,7 +261,7 @@ async function appendLines(
 }
 
 /**
- * Waits until a reader or a keeper has fetched the entries.
+ * Waits until a keeper or the readers have fetched the entries.
  * @returns false on timeout, on a signal, or if another process takes over; the error if entries
  *   were deleted first.
  */

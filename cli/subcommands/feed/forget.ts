@@ -43,6 +43,7 @@ export function declareForget(subcommand: Subcommand): void {
 The running nodes forget the absent readers with this name, and keepers tell the
 other writers later. With --state, a folder whose node is not running also
 forgets them. A reader that returns counts again, and goes on where it was.
+Running nodes and --state also forget an absent keeper with this name.
 
 Examples:
   lyre feed forget farm old-logger
@@ -80,7 +81,8 @@ async function forgetAt(
   await lyre.start({ signal })
   const feed = await openFeed(lyre, name, { memory: state === undefined })
 
-  const lists = ({ readers }: FeedStatus) =>
+  const lists = ({ readers, absentKeepers = [] }: FeedStatus) =>
+    absentKeepers.includes(word) ||
     readers.some(({ name, id, isPresent }) => !isPresent && (name === word || id === word))
   const listers = () => [
     ...(lists(feed.status()) ? ['--state'] : []),

@@ -29,8 +29,9 @@ import {
   warnOfUnknownOptions,
 } from '../kit.ts'
 import { BacklogWatch } from './backlog-watch.ts'
-import { FeedConfirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
+import { DeliveryConfirmations } from './delivery-confirmations.ts'
+import { FetchConfirmations } from './fetch-confirmations.ts'
 import { MessageRouter } from './message-router.ts'
 import { entryOf, formatId, type ReadSettings, readSettingsOf, valueOfEntry } from './options.ts'
 import { PositionFile } from './position-file.ts'
@@ -73,7 +74,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   readonly #router: MessageRouter
   readonly #context: FeedContext
   readonly #waiters: Waiters
-  readonly #confirmations: FeedConfirmations
+  readonly #fetches: FetchConfirmations
+  readonly #deliveries: DeliveryConfirmations
   readonly #backlogWatch: BacklogWatch
   readonly #file: PositionFile
   readonly #calls: HandlerCalls
@@ -98,11 +100,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     this.#router = router
     this.#context = router.context
     this.#file = new PositionFile(this.#context, position, () => router.handleAcks())
-    this.#confirmations = new FeedConfirmations(
-      this.#context,
-      router.logServer.progress,
-      this.#waiters,
-    )
+    this.#fetches = new FetchConfirmations(this.#context, router.logServer.progress, this.#waiters)
+    this.#deliveries = new DeliveryConfirmations(this.#context, this.#waiters)
     this.#backlogWatch = new BacklogWatch(this.#context)
     this.#calls = calls
     this.#release = release
@@ -187,7 +186,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     this.#context.reports.entries.appended++
     noteDone('entries')
     noteOffer('feed', this.name)
-    this.#confirmations.handleAppend(id)
+    this.#fetches.handleAppend(id)
     return formatId(id)
   }
 
@@ -281,14 +280,14 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     checkObject('options', options)
     this.#checkOpen()
     warnOfUnknownOptions(this.#context.scope.lyre, 'delivered()', options, WAIT_OPTIONS)
-    await this.#confirmations.delivered(id, options)
+    await this.#deliveries.delivered(id, options)
   }
 
   async fetched(options: FeedWaitOptions = {}): Promise<void> {
     checkObject('options', options)
     this.#checkOpen()
     warnOfUnknownOptions(this.#context.scope.lyre, 'fetched()', options, WAIT_OPTIONS)
-    await this.#confirmations.fetched(
+    await this.#fetches.fetched(
       options,
       this.#lastAppend.catch(() => {}),
     )
@@ -377,7 +376,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
 
   #unfetched(): EndWarning[] {
     const site = this.#firstAppendSite
-    if (site === undefined || !this.#confirmations.isUnfetched()) return []
+    if (site === undefined || !this.#fetches.isUnfetched()) return []
     const advice = `the feed ${this.name} closes, and no reader or keeper has fetched an entry of this run. They can do so only while it is open: await feed.fetched() before you stop`
     return [{ code: 'feed-unfetched', advice, site }]
   }

@@ -4,7 +4,8 @@
 import { type Batch, batchFrom, epochRangeOf } from '../../../protocol/feeds/batch.ts'
 import type { Delivery } from '../../../protocol/feeds/delivery-buffer.ts'
 import { KeeperProgress } from '../../../protocol/feeds/keeper-progress.ts'
-import { subtract } from '../../../protocol/feeds/ranges.ts'
+import { type Range, subtract } from '../../../protocol/feeds/ranges.ts'
+import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import type { FeedContext } from './context.ts'
 import { FetchDriver } from './fetch-driver.ts'
 
@@ -16,6 +17,8 @@ export class Keeper {
   readonly fetchDriver: FetchDriver
   readonly #context: FeedContext
   readonly #keeperProgress: KeeperProgress
+  /** The origins whose writers have not heard of some copies, because these were not synced. */
+  readonly #unconfirmed = new Set<string>()
 
   constructor(context: FeedContext) {
     const keeperProgress = new KeeperProgress(context.store.logs())
@@ -25,7 +28,7 @@ export class Keeper {
     this.fetchDriver = new FetchDriver(context, {
       isKeeper: true,
       branchPositionsOf,
-      heldOf: ({ log, epochRanges }) => keeperProgress.heldOf(log.origin, epochRanges),
+      heldOf: (remote) => this.#heldOf(remote),
     })
     void this.fetchDriver.run((delivery) => this.#keep(delivery))
     context.links.setRoles({ isKeeper: true })
@@ -39,6 +42,19 @@ export class Keeper {
       this.fetchDriver.scheduler.handleLoss(log.origin)
       this.fetchDriver.proceed()
     }
+
+    const isSynced = log !== undefined && this.#context.store.unsyncedOf(log.origin).length === 0
+    if (isSynced && this.#unconfirmed.delete(log.origin)) {
+      this.fetchDriver.scheduler.handleHeld(log.origin)
+      this.fetchDriver.proceed()
+    }
+  }
+
+  /** The copies that are on the disk. A writer may leave once it has heard of them. */
+  #heldOf({ log, epochRanges }: RemoteLog): Range[] {
+    const unsynced = this.#context.store.unsyncedOf(log.origin)
+    if (unsynced.length > 0) this.#unconfirmed.add(log.origin)
+    return subtract(this.#keeperProgress.heldOf(log.origin, epochRanges), unsynced)
   }
 
   async #keep({ remote, batches, measuredAt }: Delivery): Promise<boolean> {

@@ -100,11 +100,12 @@ export class FeedLogServer {
     if (isKeeper && this.#context.peerStates.lostEntries.pollTimeout() !== NEVER) this.announce()
   }
 
-  handleWant({ uuid, name }: Member, want: Want): void {
+  handleWant(member: Member, want: Want): void {
+    const { uuid } = member
     const { store, links, clock } = this.#context
     const log = store.log(want.log)
     if (log?.isOwn && uuid !== links.self.uuid && want.from <= tipOf(log.epochRanges) + 1) {
-      this.#count(uuid, name, want)
+      this.#count(member, want)
     }
     this.#wants.handleWant(uuid, want, clock.uptime())
     void this.#serve(uuid)
@@ -123,10 +124,10 @@ export class FeedLogServer {
 
   /** The list of devices has changed. */
   handleList(): void {
-    for (const { uuid, name } of this.#context.links.members) {
-      const wants = this.#uncounted.get(uuid)
-      this.#uncounted.delete(uuid)
-      for (const want of wants?.values() ?? []) this.#count(uuid, name, want)
+    for (const member of this.#context.links.members) {
+      const wants = this.#uncounted.get(member.uuid)
+      this.#uncounted.delete(member.uuid)
+      for (const want of wants?.values() ?? []) this.#count(member, want)
     }
     this.announce()
   }
@@ -178,9 +179,10 @@ export class FeedLogServer {
     return [...new Set([...store.ownLogs(), ...[...ids].flatMap((id) => store.log(id) ?? [])])]
   }
 
-  #count(uuid: Uuid, name: string, want: Want): void {
+  #count(member: Member, want: Want): void {
+    const { uuid } = member
     if (!want.isKeeper || this.#context.accessControl.isKeeper(uuid)) {
-      this.progress.handleWant(uuid, name, want)
+      this.progress.handleWant({ ...member, reader: this.#context.links.readerKeyOf(member) }, want)
     } else this.#uncounted.set(uuid, (this.#uncounted.get(uuid) ?? new Map()).set(want.log, want))
   }
 

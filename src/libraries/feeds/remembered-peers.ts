@@ -169,8 +169,9 @@ export class PeerStates {
     this.#put(ack, false)
   }
 
-  handleHello({ uuid, key, isKeeper }: Member): void {
-    if (!isKeeper) return
+  /** A keeper with `memory` is not remembered, because it has nothing when it returns. */
+  handleHello({ uuid, key, isKeeper, isTransient }: Member): void {
+    if (!isKeeper || isTransient) return
     if (!this.#accessControl.isKeeper(uuid)) this.lostEntries.handleExit(uuid)
     else if (this.lostEntries.handleKeeper(key, uuid)) this.#saveLater(true)
   }
@@ -226,7 +227,7 @@ export class PeerStates {
   }
 
   /**
-   * Forgets the absent readers with this name or id.
+   * Forgets the absent readers with this name or id, and the absent keeper with this name.
    * @returns whether there was one.
    */
   forget(nameOrId: string): boolean {
@@ -234,8 +235,10 @@ export class PeerStates {
     const hasForgotten = this.#retire(
       this.others.filter((it) => matchesReader(it, nameOrId) && !keys.includes(it.reader)),
     )
+    const wasKeeper = this.lostEntries.forgetKeeper(nameOrId)
+    if (wasKeeper) this.#saveLater(true)
     this.onForget(nameOrId)
-    return hasForgotten
+    return hasForgotten || wasKeeper
   }
 
   /**

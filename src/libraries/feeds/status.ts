@@ -88,6 +88,7 @@ export function statusOf({ store, links, peerStates, reports }: FeedContext): Fe
       }))
       .sort((one, other) => other.backlog - one.backlog)
       .slice(0, READERS_MAX),
+    ...absentKeepersOf(peerStates.lostEntries.absentKeepers),
   }
 }
 
@@ -185,7 +186,10 @@ function knownFeeds(lyre: Lyre): PeerFeedStatus[] {
 
 function readStatus(value: unknown): Omit<FeedStatus, 'name'> | undefined {
   if (!isObject(value)) return undefined
-  const { roles, entries, bytes, bytesMax, readers } = value as Record<string, unknown>
+  const { roles, entries, bytes, bytesMax, readers, absentKeepers } = value as Record<
+    string,
+    unknown
+  >
   const isValid = Array.isArray(roles) && Array.isArray(readers)
   if (!isValid || !isCount(entries) || !isCount(bytes) || !isCount(bytesMax)) return undefined
   return {
@@ -201,7 +205,13 @@ function readStatus(value: unknown): Omit<FeedStatus, 'name'> | undefined {
         backlog,
         isPresent: isPresent === true,
       })),
+    ...absentKeepersOf(absentKeepers),
   }
+}
+
+function absentKeepersOf(keepers: unknown): Pick<FeedStatus, 'absentKeepers'> {
+  const names = Array.isArray(keepers) ? keepers.filter((name) => typeof name === 'string') : []
+  return names.length > 0 ? { absentKeepers: names.slice(-PUBLISHED_READERS_MAX) } : {}
 }
 
 function idOf(folder: unknown): { id?: string } {

@@ -95,7 +95,10 @@ export interface ReadOptions {
 /** The abort signal and timeout of delivered() and fetched(). */
 export interface FeedWaitOptions {
   readonly signal?: AbortSignal | undefined
-  /** In milliseconds. Default: forever. */
+  /**
+   * In milliseconds. By default, delivered() waits forever, and fetched() until no node has made
+   * progress for 60 s.
+   */
   readonly timeoutMs?: number | undefined
 }
 
@@ -235,6 +238,8 @@ export interface FeedStatus {
     readonly backlog: number
     readonly isPresent: boolean
   }[]
+  /** The names of up to 32 known keepers that are absent, if there are any. */
+  readonly absentKeepers?: readonly string[] | undefined
 }
 
 /** The status of a feed on a peer. */
@@ -277,17 +282,17 @@ export interface Feed<Value = unknown, Input = Value> extends EventEmitter<FeedE
    */
   delivered(id: string, options?: FeedWaitOptions): Promise<void>
   /**
-   * Waits until another node has stored or read the entries that this node has appended so far.
-   * Call it before a short program ends. A reader that peeks at entries or skips them does not
-   * count, nor does a keeper that has deleted them again.
+   * Waits until this node may leave: a keeper has its entries on its disk, or at least one reader,
+   * and each known reader, has handled them. An entry with `to` needs only its recipient. A reader
+   * or keeper with `memory` counts only if this node knows no other.
    * @throws DeliveryError if this node has deleted some since the last call, before another node
-   *   got them; TimeoutError after `timeoutMs`, or if the feed closes or the node stops; the
-   *   signal's reason.
+   *   got them; TimeoutError after `timeoutMs` or 60 s without progress, or if the feed closes or
+   *   the node stops; the signal's reason.
    */
   fetched(options?: FeedWaitOptions): Promise<void>
   /**
-   * Makes this node and all present ones forget an absent reader, so that it has no backlog and no
-   * entries are kept for it. Keepers relay this to absent writers. A reader that returns is tracked
+   * Makes this node and all present ones forget an absent reader or keeper, so that it has no
+   * backlog and fetched() does not wait for it. Keepers relay this to absent writers. A reader that returns is tracked
    * again. Other nodes obey only if this machine has the right `keep`.
    * @param reader its name or its id, as listed by status(). A name selects all absent readers with
    *   that name.

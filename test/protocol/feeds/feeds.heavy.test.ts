@@ -109,6 +109,9 @@ function createScheduler(branchPositions = [], isKeeper = false, more = {}) {
   return { scheduler, position, poll, have, reply }
 }
 
+const puller = (uuid, name = uuid) => ({ uuid, name, reader: name, isTransient: false })
+const takers = (some) => ({ acks: [], readers: [], hasKeeper: false, ...some })
+
 t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.2)', async (t) => {
   t.same(encodeFeedMessage(want()), hex(`03 00 ${name(7)} 01 ac02 02`))
 
@@ -246,9 +249,9 @@ t.test('a WANT waits for its entries, and limits them (feeds.md 3.2, feeds.md 3.
 
   const progress = new FetchProgress()
   for (const it of [want(), want({ from: 999, credit: 0 }), want({ from: 5, isKeeper: true })])
-    progress.handleWant('a', 'valve', it)
+    progress.handleWant(puller('a', 'valve'), it)
   t.same(
-    [undefined, 'valve', 'fan'].map((to) => progress.reachedIn(log(), to, [], [])),
+    [undefined, 'valve', 'fan'].map((to) => progress.reachIn(log(), [], takers({ to })).number),
     [299, 299, 4],
   )
   t.same(
@@ -705,9 +708,9 @@ t.test(
   'an entry is fetched if a reader has got it or a keeper has it (feeds.md 7.10)',
   async (t) => {
     const progress = new FetchProgress()
-    const reached = (needed, acks = []) => progress.reachedIn(log(), undefined, needed, acks)
+    const reached = (needed, acks = []) => progress.reachIn(log(), needed, takers({ acks })).number
     const ask = (peer, isKeeper, ...held) =>
-      progress.handleWant(peer, peer, want({ from: 10, isKeeper, held }))
+      progress.handleWant(puller(peer), want({ from: 10, isKeeper, held }))
     ask('guest', false)
     t.same([reached([]), reached([], [ack(9, 'r', [range(1, 9)])])], [0, 0])
     t.equal(reached([range(1, 9)], [ack(9, 'r', [range(7, 7)])]), 6)
@@ -791,6 +794,6 @@ t.test('a holder that owes entries keeps a reader busy, and is reported after th
 t.test('a number that a puller once had counts as taken (feeds.md 7.12)', async (t) => {
   const progress = new FetchProgress()
   for (const held of [[range(4, 5)], [range(8, 9)]])
-    progress.handleWant('k', 'k', want({ isKeeper: true, held }))
+    progress.handleWant(puller('k'), want({ isKeeper: true, held }))
   t.same(progress.untakenIn(log(), [range(1, 9)], [ack(2)]), [range(3, 3), range(6, 7)])
 })

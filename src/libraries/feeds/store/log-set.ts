@@ -127,6 +127,7 @@ export class LogSet {
     // The log may have been evicted to free space for another.
     if (this.#byId.has(log.id)) await this.#retryOnFullDisk(log, 0, () => log.flush())
     this.#written.delete(log)
+    if (!log.isOwn) this.#context.onChange(log.id)
   }
 
   /**

@@ -92,6 +92,7 @@ export class Log implements Usage {
   #seekPoints: SeekPoint[] = []
   /** Write buffer: the end of the last segment that is not in the file yet. */
   #unsynced = new Writer()
+  #unsyncedFirst = 0
   /**
    * Whether the last write succeeded. Only then are appends buffered, so that append() rejects on a
    * full or read-only disk.
@@ -153,6 +154,13 @@ export class Log implements Usage {
     return this.#unsynced.size
   }
 
+  /** The entries in the write buffer. */
+  get unsyncedRange(): Range | undefined {
+    return this.#unsynced.size > 0
+      ? { first: this.#unsyncedFirst, last: this.#next - 1 }
+      : undefined
+  }
+
   /** The range of entry numbers that the segments cover, including damaged entries. */
   get span(): Range {
     return { first: this.segments[0]?.first ?? this.#next, last: this.#next - 1 }
@@ -197,6 +205,7 @@ export class Log implements Usage {
     const oldest = { age: (batches[0] as Batch).age, stamp }
     const size = bytesOfRecords(bodies)
     const first = this.#next
+    if (this.#unsynced.size === 0) this.#unsyncedFirst = first
     const segment = await this.#write(bodies, this.#isFullFor(size, oldest), mayWait)
     bodies.forEach(freeEncoded)
     segment.oldest ??= oldest

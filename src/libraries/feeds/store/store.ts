@@ -8,7 +8,7 @@ import {
   type EpochRange,
   NAME_BYTES,
 } from '../../../../protocol/feeds/epoch-ranges.ts'
-import { rangeAt } from '../../../../protocol/feeds/ranges.ts'
+import { type Range, rangeAt, unite } from '../../../../protocol/feeds/ranges.ts'
 import { SEGMENTS_PER_LIMIT, segmentBytesOf } from '../../../../protocol/feeds/retention.ts'
 import { readStamp, writeStamp } from '../../../../protocol/feeds/segment.ts'
 import { type Lyre, type NodeClock, ResettableTimer, SerialQueue, UsageError } from '../../kit.ts'
@@ -167,6 +167,10 @@ class FileStore implements Store {
 
   ownLogs(): LogSummary[] {
     return this.#logSet.ownLogs.map(({ summary }) => summary)
+  }
+
+  unsyncedOf(origin: string): Range[] {
+    return unite(this.#logSet.of(origin).flatMap(({ unsyncedRange }) => unsyncedRange ?? []))
   }
 
   async append(entry: Entry): ReturnType<Store['append']> {

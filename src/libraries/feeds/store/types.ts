@@ -43,8 +43,8 @@ export interface StoreOptions extends GivenLimits {
    */
   readonly syncMs: number
   /**
-   * Called after a log has changed: entries were added, deleted by retention, or found damaged, or
-   * the log is gone.
+   * Called after a log has changed: entries were added, synced, deleted by retention, or found
+   * damaged, or the log is gone.
    */
   readonly onChange: (logId: string) => void
   readonly onProblem: (problem: StoreProblem) => void
@@ -130,6 +130,8 @@ export interface Store {
   log(id: string): LogSummary | undefined
   logsOf(origin: string): LogSummary[]
   ownLogs(): LogSummary[]
+  /** The entries of an origin that wait in memory for the next sync. */
+  unsyncedOf(origin: string): Range[]
   /**
    * Appends an own entry, whose bytes must not change until the promise settles. Concurrent calls
    * share one write and one sync. Rejects with the error of the disk, or with a UsageError if the

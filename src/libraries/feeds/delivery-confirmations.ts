@@ -1,20 +1,11 @@
-// Implements fetched() and delivered(), which wait until other nodes confirm this node's entries.
+// Implements delivered(), which waits until a reader confirms an entry of this node.
 // Spec: feeds.md.
 
-import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { decidedIn, outcomeOf } from '../../../protocol/feeds/acks.ts'
 import type { EpochRange } from '../../../protocol/feeds/epoch-ranges.ts'
-import { tipOf, upTo, withEpochRanges } from '../../../protocol/feeds/history-comparison.ts'
-import type { FetchProgress } from '../../../protocol/feeds/pending-fetches.ts'
-import {
-  countOf,
-  intersect,
-  type Range,
-  rangeAt,
-  subtract,
-  unite,
-} from '../../../protocol/feeds/ranges.ts'
+import { tipOf, withEpochRanges } from '../../../protocol/feeds/history-comparison.ts'
+import { type Range, rangeAt, subtract, unite } from '../../../protocol/feeds/ranges.ts'
 import { captureSite, ResettableTimer, type Waiters, withSite } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { DeliveryError } from './errors.ts'
@@ -27,7 +18,6 @@ import type { FeedWaitOptions } from './types.ts'
 
 /** How long an acknowledgement may be on its way after its entry has expired. */
 const ACK_MS = 5_000
-const RECIPIENTS_MAX = 256
 /**
  * Limits the disk lookups of one delivered() call: it finds the epoch range for at most this many
  * branch positions of readers.
@@ -42,13 +32,11 @@ interface Found {
   readonly expiresAt: number
 }
 
-/** What other nodes have confirmed to the writer of a feed. */
-export class FeedConfirmations {
+/** What readers have confirmed to the writer of a feed. */
+export class DeliveryConfirmations {
   readonly #context: FeedContext
-  readonly #progress: FetchProgress
   readonly #waits: Waits
   readonly #expiries: Expiries
-  readonly #fetches = new WaitGroups()
   /** The waits of delivered(). Each group keeps the epoch ranges that its waits have looked up. */
   readonly #deliveries = new WaitGroups<readonly EpochRange[]>()
   /**
@@ -58,140 +46,14 @@ export class FeedConfirmations {
   readonly #overdue = new WaitGroups()
   /** The values of `to` for which acknowledgements have changed. */
   readonly #changedReaders = new Set<string | undefined>()
-  /**
-   * For each recipient (`to`), the first and last entry number appended since the feed was opened.
-   */
-  readonly #addressed = new RecentMap<string, Range>(RECIPIENTS_MAX)
-  /** For each own log, the tip for which fetched() has resolved. */
-  readonly #fetchedUpTo = new Map<string, number>()
-  /** The number of the first entry appended since the feed was opened. */
-  #firstAppended = Number.POSITIVE_INFINITY
-  /** The entries appended since fetched() last checked for losses, with the epoch of the newest. */
-  #unchecked: EpochRange | undefined
 
-  constructor(context: FeedContext, progress: FetchProgress, waiters: Waiters) {
+  constructor(context: FeedContext, waiters: Waiters) {
     this.#context = context
-    this.#progress = progress
     this.#expiries = new Expiries(context)
     this.#waits = new Waits(context.clock, waiters, () => this.#handleChange())
     context.peerStates.acks.watch(({ name }) => {
       if (!this.#deliveries.isEmpty) this.#changedReaders.add(name).add(undefined)
     })
-  }
-
-  handleAppend({ epoch, number, to }: EntryId): void {
-    this.#unchecked = { epoch, first: this.#unchecked?.first ?? number, last: number }
-    this.#firstAppended = Math.min(this.#firstAppended, number)
-    if (to === undefined || to === this.#context.links.self.name) return
-    this.#addressed.set(to, { first: this.#addressed.get(to)?.first ?? number, last: number })
-  }
-
-  /** Whether entries were appended since the feed was opened, and no reader or keeper has any. */
-  isUnfetched(): boolean {
-    if (this.#unchecked === undefined) return false
-    const { epoch, last } = this.#unchecked
-    const log = this.#ownLogs().find(({ epochRanges }) =>
-      epochRanges.some((it) => it.epoch === epoch),
-    )
-    if (log === undefined || this.#reachedIn(log.id, undefined) >= this.#firstAppended) return false
-
-    const appended = [{ first: this.#firstAppended, last }]
-    const acks = this.#context.peerStates.acks.of(log.origin, undefined)
-    return countOf(this.#progress.untakenIn(log, appended, acks)) === countOf(appended)
-  }
-
-  /** See `Feed.fetched()`. */
-  async fetched({ signal, timeoutMs = NEVER }: FeedWaitOptions, appends: Promise<unknown>) {
-    const site = captureSite()
-    await appends
-    const appended = this.#unchecked
-
-    const { accessControl } = this.#context
-    // Go by the key, because a revoked node has no `device`, and its own logs would look foreign.
-    const self = { device: accessControl.rights.holder }
-    const logs = this.#ownLogs().filter(({ origin }) => !accessControl.isForeign(self, origin))
-    const goals = logs.flatMap(({ id, origin, since, epochRanges, ranges }) => {
-      const tip = tipOf(epochRanges)
-      const addressed = (this.#isEnded(origin) ? [] : [...this.#addressed])
-        .map(([to, { last }]) => [to, last] as const)
-        .filter(([, at]) => at >= since && at <= tip)
-      const all = ranges.length === 0 ? [] : [[undefined, tip] as const, ...addressed]
-      return all.map(([to, number]) => ({ logId: id, to, number }))
-    })
-
-    const { feed } = this.#context.reports
-    const late = () =>
-      `no reader or keeper has fetched the entries of the feed ${feed} after ${timeoutMs} ms`
-    await this.#waits.run(async (wait) => {
-      const poll = () => {
-        const goal = goals.find((it) => this.#reachedIn(it.logId, it.to) < it.number)
-        if (goal === undefined) return true
-        this.#fetches.put(wait, goal)
-        this.#warnOfKeeper(goal.logId, goal.to)
-        return undefined
-      }
-      try {
-        await wait.wait({ signal, timeoutMs, site }, { poll, late })
-      } finally {
-        this.#fetches.delete(wait)
-      }
-    })
-
-    for (const { logId, number } of goals) {
-      this.#fetchedUpTo.set(logId, Math.max(number, this.#fetchedUpTo.get(logId) ?? 0))
-    }
-
-    const count = appended === undefined ? 0 : this.#countLost(appended)
-    if (count === 0) return
-    const text = `${count} entries of the feed ${feed} were deleted or damaged before another node got them: raise bytesMax (--max) or keepMs (--keep), or add a keeper`
-    throw withSite(new DeliveryError(text), site)
-  }
-
-  /**
-   * @returns how many of the appended entries were deleted or damaged before any other node got
-   *   them (feeds.md 7.12).
-   */
-  #countLost(appended: EpochRange): number {
-    const { peerStates } = this.#context
-    const newest = this.#unchecked as EpochRange
-    this.#unchecked = { ...newest, first: Math.max(newest.first, appended.last + 1) }
-    const log = this.#ownLogs().find(({ epochRanges }) =>
-      epochRanges.some((it) => it.epoch === appended.epoch),
-    )
-    if (log === undefined || appended.first > appended.last) return 0
-    const acks = peerStates.acks.of(log.origin, undefined).filter((it) => !peerStates.isOwn(it))
-    const gone = subtract([{ first: appended.first, last: appended.last }], log.ranges)
-    return countOf(this.#progress.untakenIn(log, gone, acks))
-  }
-
-  /** The number up to which other nodes have fetched a log (feeds.md 7.10). */
-  #reachedIn(logId: string, to: string | undefined): number {
-    const { peerStates } = this.#context
-    const log = this.#ownLogs().find(({ id }) => id === logId)
-    if (log === undefined) return 0
-    const known = this.#fetchedUpTo.get(logId) ?? 0
-    const last = tipOf(log.epochRanges)
-    const addressed = to === undefined ? undefined : this.#addressed.get(to)
-    // Include the entries held back by damage, because a reader that has moved on to a later epoch
-    // still lacks them.
-    const held = to === undefined ? peerStates.lostEntries.withheldIn(log)[0]?.first : undefined
-    const own = this.#isEnded(log.origin) ? last : (addressed?.first ?? this.#firstAppended)
-    const first = Math.max(known + 1, Math.min(last, own, held ?? last))
-    const needed = first > last ? [] : intersect(log.ranges, [{ first, last }])
-    const acks = peerStates.acks
-      .of(log.origin, to)
-      .filter((ack) => !ack.isForgotten && !peerStates.isOwn(ack))
-    return Math.max(known, this.#progress.reachedIn(log, to, needed, acks))
-  }
-
-  /**
-   * Warns that a keeper has deleted entries, unless a reader is present that may still fetch them.
-   */
-  #warnOfKeeper(logId: string, to: string | undefined): void {
-    const { links, reports } = this.#context
-    if (this.#readersOf(to).some((reader) => reader !== links.self)) return
-    const keeper = this.#progress.keeperWithout(logId, this.#reachedIn(logId, to) + 1)
-    if (keeper !== undefined) reports.handleShortKeeper(keeper)
   }
 
   /** See `Feed.delivered()`. */
@@ -252,12 +114,6 @@ export class FeedConfirmations {
   }
 
   #handleChange(): void {
-    for (const logId of [...this.#fetches.logIds]) {
-      for (const group of [...this.#fetches.of(logId).values()]) {
-        settleGroup(group, upTo(this.#reachedIn(logId, group.to)))
-        if (!group.awaited.isEmpty) this.#warnOfKeeper(logId, group.to)
-      }
-    }
     const readers = [...this.#changedReaders]
     this.#changedReaders.clear()
     for (const logId of this.#deliveries.logIds) this.#settleDeliveries(logId, readers)
@@ -358,13 +214,6 @@ export class FeedConfirmations {
       return { logId: id, epochRanges, expiresAt: Math.max(clock.now(), expiresAt) + ACK_MS }
     }
     return undefined
-  }
-
-  /**
-   * Whether an origin predates the device key, so that new entries are no longer appended to it.
-   */
-  #isEnded(origin: string): boolean {
-    return this.#context.accessControl.origins?.has(origin) === false
   }
 
   #ownLogs(): LogSummary[] {
