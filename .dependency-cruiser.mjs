@@ -13,9 +13,9 @@ const ORDER = {
   'src/':
     'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project, visitors < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
-  'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
+  'src/host/': 'close-reasons.ts, host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'reporting < lifecycle < usage-warnings, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings < driver.ts < commands.ts, congestion.ts, dispatcher.ts < sender.ts < node-assembly.ts < lyre.ts < own-sender.ts < additions',
+    'reporting < lifecycle < usage-warnings, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings < driver.ts < burst-error.ts < congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-assembly.ts < lyre.ts < node-internals.ts < additions',
   'sim/':
     'world < assertions.ts + devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < index.ts',
   'web/': 'shared < client, server < page',
@@ -53,10 +53,8 @@ const HEALTH_CHECKS = 'sim/scenarios/project/health-checks.ts'
 /** The options of a node with their flags and variables. */
 const TEXT_OPTIONS = 'src/node/options/flag-options.ts'
 
-/**
- * The one internal entry of a node: it says that a message is Lyre's own, and not the program's.
- */
-const OWN_SENDER = 'src/node/own-sender.ts'
+/** The one internal entry of a node, for a command that runs the node of another program. */
+const NODE_INTERNALS = 'src/node/node-internals.ts'
 
 /** Reads a JSON Schema, so that the command shows the same fields as the dashboard. */
 const FIELDS = 'protocol/descriptions/fields.ts'
@@ -77,7 +75,7 @@ const SHARED = 'src/project/ src/json-lines/ src/formats/ src/visitors/'
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
   'src/host/system/':
-    'src/host/host.ts src/host/socket-host.ts src/errors.ts src/base/process-stat.ts src/host/disk/',
+    'src/host/*.ts src/errors.ts src/base/process-stat.ts src/base/wording.ts src/host/disk/',
   // A program that imports only sockets loads no node.
   [SOCKETS]:
     'protocol/ src/host/host.ts src/host/socket-host.ts src/base/socket-node.ts src/base/work-observer.ts',
@@ -87,7 +85,7 @@ const IMPORTS_ONLY = {
   'src/project/':
     'protocol/ src/errors.ts src/base/ src/node/options/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
   // The fleet code may use the inside of updates, so that its needs do not become exports.
-  'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/credentials.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
+  'src/fleet/': `protocol/base/ protocol/updates/ protocol/zre/zre.ts src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/credentials.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/base/text-encoding.ts src/index.ts ${LIBRARY_ENTRIES} ${UNEXPORTED}`,
   'src/log-store/': `src/index.ts src/json-lines/ ${HELPERS}`,
   'src/pipe/': `src/index.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
@@ -97,8 +95,8 @@ const IMPORTS_ONLY = {
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/status/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
-  'cli/shared/': `src/index.ts ${OWN_SENDER} ${TEXT_OPTIONS} ${SHOUTS} ${HELPERS} ${SHARED} cli/terminal/`,
+  'cli/': `protocol/base/addresses.ts protocol/base/endpoints.ts src/index.ts ${NODE_INTERNALS} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/status/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
+  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${SHOUTS} ${HELPERS} ${SHARED} cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
 }
@@ -258,7 +256,8 @@ export default {
   options: {
     tsPreCompilationDeps: true,
     tsConfig: { fileName: 'tsconfig.json' },
-    doNotFollow: { path: '(^|/)(node_modules|dist[^/]*)/' },
+    // internals.ts gives all parts of a node the type of the whole, which imports these parts.
+    doNotFollow: { path: ['(^|/)(node_modules|dist[^/]*)/', '^src/base/internals.ts$'] },
     enhancedResolveOptions: {
       exportsFields: ['exports'],
       conditionNames: ['import', 'require', 'node', 'default'],

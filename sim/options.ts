@@ -1,11 +1,7 @@
 // The options of a simulation, and their checks.
 
 import { checkInteger, checkType } from '../src/base/argument-checks.ts'
-import {
-  type NamesFor,
-  refuseUnknownOptions,
-  warnOfUnknownOptions,
-} from '../src/base/unknown-options.ts'
+import { type NamesFor, refuseUnknownOptions } from '../src/base/unknown-options.ts'
 import { UsageError } from '../src/errors.ts'
 import type { LinkSettings } from './world/links.ts'
 import type { WifiOption } from './world/wifi/settings.ts'
@@ -81,17 +77,17 @@ export function checkOptions(options: SimulationOptions): void {
 }
 
 /**
- * Warns of misspelt callbacks. It skips fields that are not functions, and class instances, which
+ * Refuses misspelt callbacks. It skips fields that are not functions, and class instances, which
  * may have other functions too.
  */
-export function warnOfUnknownCallbacks<Callbacks extends object>(
+export function refuseUnknownCallbacks<Callbacks extends object>(
   call: string,
   given: Callbacks,
   names: NamesFor<Callbacks>,
 ): void {
   if (given?.constructor?.name !== 'Object') return
   const callbacks = Object.entries(given).filter(([, value]) => typeof value === 'function')
-  warnOfUnknownOptions<object>(undefined, call, Object.fromEntries(callbacks), names)
+  refuseUnknownOptions<object>(call, Object.fromEntries(callbacks), names)
 }
 
 /** @throws UsageError if `ms` is not a duration. */

@@ -4,7 +4,7 @@
 
 import { checkInteger } from '../src/base/argument-checks.ts'
 import { isOn } from '../src/base/boolean-settings.ts'
-import { refuseUnknownOptions, warnOfUnknownOptions } from '../src/base/unknown-options.ts'
+import { refuseUnknownOptions } from '../src/base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../src/errors.ts'
 import type { CompleteHost } from '../src/host/host.ts'
 import type { Collector, CollectorOptions } from '../src/node/additions/collector/collector.ts'
@@ -19,8 +19,8 @@ import {
   checkOptions,
   microseconds,
   type NodePlace,
+  refuseUnknownCallbacks,
   type SimulationOptions,
-  warnOfUnknownCallbacks,
 } from './options.ts'
 import { SimulationLoop } from './simulation-loop.ts'
 import { drawSimulatedKey } from './world/ciphers.ts'
@@ -168,7 +168,7 @@ export class Simulation {
    * @returns a function that removes the observer.
    */
   observe(observer: HistoryObserver): () => void {
-    warnOfUnknownCallbacks('observe()', observer, {
+    refuseUnknownCallbacks('observe()', observer, {
       action: true,
       connection: true,
       datagram: true,
@@ -252,7 +252,7 @@ export class Simulation {
    *   closes its connections, and the disk keeps all writes.
    */
   crash(lyre: Lyre, options: { readonly by?: 'power' | 'kill' } = {}): void {
-    warnOfUnknownOptions(undefined, 'crash()', options, { by: true })
+    refuseUnknownOptions('crash()', options, { by: true })
     const { by = 'power' } = options
     if (by !== 'power' && by !== 'kill') {
       throw new UsageError(`by has to be power or kill, not ${String(by)}`)
@@ -332,7 +332,7 @@ export class Simulation {
    *   laptop. Arriving datagrams are lost, connections wait, and only the wall clock goes on.
    */
   pause(lyre: Lyre, options: { readonly by?: 'stop' | 'suspend' } = {}): void {
-    warnOfUnknownOptions(undefined, 'pause()', options, { by: true })
+    refuseUnknownOptions('pause()', options, { by: true })
     const { by = 'stop' } = options
     if (by !== 'stop' && by !== 'suspend') {
       throw new UsageError(`by has to be stop or suspend, not ${String(by)}`)
@@ -390,7 +390,7 @@ export class Simulation {
     address?: string,
     options: { readonly reset?: boolean; readonly from?: string } = {},
   ): string {
-    warnOfUnknownOptions(undefined, 'moveTo()', options, { reset: true, from: true })
+    refuseUnknownOptions('moveTo()', options, { reset: true, from: true })
     const { reset = false, from: which } = options
     const node = this.#record(lyre)
     const { machine } = node.process
@@ -470,7 +470,7 @@ export class Simulation {
     sides: readonly (readonly MachineOrNode[])[],
     options: { readonly oneWay?: boolean } = {},
   ): () => void {
-    warnOfUnknownOptions(undefined, 'partition()', options, { oneWay: true })
+    refuseUnknownOptions('partition()', options, { oneWay: true })
     const oneWay = isOn(options.oneWay)
     if (!Array.isArray(sides) || sides.length === 0) {
       throw new UsageError('pass at least one side, such as partition([[ada, bob], [eve]])')
@@ -520,7 +520,7 @@ export class Simulation {
     settings: Partial<LinkSettings> | undefined,
     options: { readonly oneWay?: boolean } = {},
   ): void {
-    warnOfUnknownOptions(undefined, 'setLink()', options, { oneWay: true })
+    refuseUnknownOptions('setLink()', options, { oneWay: true })
     const [one, other] = this.#pair(from, to)
     const link = settings && resolveLink(settings, this.#network.link)
     this.#network.setPath(one, other, link)
@@ -538,7 +538,7 @@ export class Simulation {
     to: MachineOrNode,
     options: { readonly ms: number; readonly oneWay?: boolean },
   ): void {
-    warnOfUnknownOptions(undefined, 'stall()', options, { ms: true, oneWay: true })
+    refuseUnknownOptions('stall()', options, { ms: true, oneWay: true })
     const { ms } = options
     const oneWay = isOn(options.oneWay)
     const [one, other] = this.#pair(from, to)
@@ -562,7 +562,7 @@ export class Simulation {
     to: MachineOrNode,
     options: { readonly afterBytes?: number } = {},
   ): void {
-    warnOfUnknownOptions(undefined, 'reset()', options, { afterBytes: true })
+    refuseUnknownOptions('reset()', options, { afterBytes: true })
     const { afterBytes = 0 } = options
     const [one, other] = this.#pair(from, to)
     checkInteger('afterBytes', afterBytes, { min: 0 })
@@ -614,7 +614,7 @@ export class Simulation {
     condition: (() => boolean) | PromiseLike<Result>,
     options: { readonly timeoutMs?: number } = {},
   ): Promise<Result | undefined> {
-    warnOfUnknownOptions(undefined, 'runUntil()', options, { timeoutMs: true })
+    refuseUnknownOptions('runUntil()', options, { timeoutMs: true })
     const { timeoutMs = 60_000 } = options
     const endUs = this.#clock.nowUs + microseconds('timeoutMs', timeoutMs)
     const late = () => new TimeoutError(`runUntil() waited for ${timeoutMs} ms of virtual time`)

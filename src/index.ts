@@ -5,7 +5,7 @@
  */
 
 import type { LogFields, LogLevel } from '../protocol/log/log.ts'
-import { refuseUnknownOptions, warnOfUnknownOptions } from './base/unknown-options.ts'
+import { refuseUnknownOptions } from './base/unknown-options.ts'
 import { createLyre, KEY_PLACES } from './create.ts'
 import { UsageError } from './errors.ts'
 import type { Disk } from './host/host.ts'
@@ -226,7 +226,7 @@ export async function replaceNetworkKey(
   key: NetworkKey,
   options: { readonly acceptFormerMs?: number | undefined } = {},
 ): Promise<NetworkKey> {
-  warnOfUnknownOptions(undefined, 'replaceNetworkKey()', options, { acceptFormerMs: true })
+  refuseUnknownOptions('replaceNetworkKey()', options, { acceptFormerMs: true })
   const { acceptFormerMs = FORMER_MAX_MS } = options
   if (!(acceptFormerMs >= 0 && acceptFormerMs <= FORMER_MAX_MS)) {
     throw new UsageError(`acceptFormerMs has to be from 0 to 604,800,000, not ${acceptFormerMs}`)

@@ -95,7 +95,7 @@ interface Searched<Found> extends Synced {
 
 /** Warnings about the node itself. Every subcommand writes them to standard error. */
 export const OWN_WARNINGS: readonly string[] = [
-  'option-unknown',
+  'group-wildcard',
   'state-unwritten',
   'disk-volatile',
   'state-copied',

@@ -5,7 +5,7 @@
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
 import { checkInteger } from '../../src/base/argument-checks.ts'
-import { refuseUnknownOptions, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../src/errors.ts'
 import type { Collector } from '../../src/node/additions/collector/collector.ts'
 import type { LogLine } from '../../src/node/log/lines.ts'
@@ -17,7 +17,7 @@ import type { WireEvent } from '../../src/node/status/wire-reporter.ts'
 import type { RunNetwork } from '../checker/checked-nodes.ts'
 import { Checker } from '../checker/checker.ts'
 import type { Finding } from '../checker/findings.ts'
-import { warnOfUnknownCallbacks } from '../options.ts'
+import { refuseUnknownCallbacks } from '../options.ts'
 import { Simulation } from '../simulation.ts'
 import { Random } from '../world/random.ts'
 import type { Airtime } from '../world/wifi/airtime.ts'
@@ -339,10 +339,10 @@ export async function run(
   watch: Watch = {},
   options: { readonly untilMs?: number } = {},
 ): Promise<Verdict> {
-  warnOfUnknownOptions(undefined, 'a plan', plan, PLAN_FIELDS)
-  warnOfUnknownOptions<object>(undefined, 'plan.faults', plan.faults, NO_FAULTS)
-  warnOfUnknownCallbacks('run()', watch, CALLBACKS)
-  warnOfUnknownOptions(undefined, 'run()', options, { untilMs: true })
+  refuseUnknownOptions('a plan', plan, PLAN_FIELDS)
+  refuseUnknownOptions<object>('plan.faults', plan.faults, NO_FAULTS)
+  refuseUnknownCallbacks('run()', watch, CALLBACKS)
+  refuseUnknownOptions('run()', options, { untilMs: true })
   const { untilMs = Number.POSITIVE_INFINITY } = options
   if (plan.schedule !== undefined) checkSchedule(plan.schedule, machinesOf(plan.nodes))
   const beganMs = watch.wallMs?.()

@@ -5,7 +5,7 @@ import { isAbsolute, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { workerData } from 'node:worker_threads'
 import { checkInteger, checkType } from '../../src/base/argument-checks.ts'
-import { refuseUnknownOptions, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import { planWifi } from '../runs/wifi.ts'
 import type { ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
@@ -134,7 +134,7 @@ function seedsOf(seeds: CheckOptions['seeds'] = SCENARIO_SEEDS): Seeds {
   const range: Seeds = typeof seeds === 'number' ? { first: 1, last: seeds } : Object(seeds)
   const { first, last } = range
   if (Number.isSafeInteger(first) && Number.isSafeInteger(last) && first >= 0 && first <= last) {
-    warnOfUnknownOptions(undefined, 'seeds', range, { first: true, last: true })
+    refuseUnknownOptions('seeds', range, { first: true, last: true })
     return { first, last }
   }
   throw new UsageError(

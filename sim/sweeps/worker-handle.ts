@@ -1,7 +1,6 @@
 // One thread that plays runs, as the main thread sees it.
 
 import { Worker } from 'node:worker_threads'
-import { isOptionWarning } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import { isDebugged, shareDebugging } from '../scenarios/debugger.ts'
 import type { SharedBuild } from '../scenarios/files/bundle/shared-builds.ts'
@@ -239,21 +238,7 @@ function startWorker(setup: Setup, { entry, heapMib }: WorkerHandleOptions): Wor
   })
   if (isMuted) {
     worker.stdout.resume()
-    worker.stderr.setEncoding('utf8').on('data', passOnOptionWarnings)
+    worker.stderr.resume()
   }
   return worker
-}
-
-/** The warnings already shown, because all threads print the same ones. */
-const passedOn = new Set<string>()
-
-/**
- * Forwards warnings about misspelt options to stderr, once each. They come from scenario code
- * outside of its programs.
- */
-function passOnOptionWarnings(text: string): void {
-  for (const line of text.split('\n').filter(isOptionWarning)) {
-    if (!passedOn.has(line)) process.stderr.write(`${line}\n`)
-    passedOn.add(line)
-  }
 }

@@ -3,18 +3,14 @@
 
 import { internalsOf } from './internals.ts'
 
-interface WithSignal {
-  readonly shutdown: { noteSignal(): void; readonly awaited: string[] }
-}
-
 /** The running or next stop of this node follows a signal. */
 export function noteSignal(node: object): void {
-  internalsOf<WithSignal>(node)?.shutdown.noteSignal()
+  internalsOf(node)?.shutdown.noteSignal()
 }
 
 /** What the running stop of a node waits for, such as the names of peers. */
 export function awaitedBy(node: object): string[] {
-  return internalsOf<WithSignal>(node)?.shutdown.awaited ?? []
+  return internalsOf(node)?.shutdown.awaited ?? []
 }
 
 /**

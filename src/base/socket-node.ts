@@ -71,16 +71,11 @@ export interface FollowedValue {
   readonly value: unknown
 }
 
-/** The internal interface of a node that socketNodeOf() uses. */
-export interface WithSocketNode {
-  openSocketNode(): SocketNode
-}
-
 let findCaller: () => object | undefined = () => undefined
 
 /** Undefined if this is no node of this copy of Lyre. */
 export function socketNodeOf(lyre: unknown): SocketNode | undefined {
-  return internalsOf<WithSocketNode>(lyre)?.openSocketNode()
+  return internalsOf(lyre)?.openSocketNode()
 }
 
 /** Installs the simulation's function that returns the node of the currently running program. */

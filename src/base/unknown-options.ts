@@ -3,9 +3,10 @@
 
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { UsageError } from '../errors.ts'
-import { checkObject, shown } from './argument-checks.ts'
-import { suggestName } from './nearest-name.ts'
+import { checkObject } from './argument-checks.ts'
+import { similarNames, suggestName } from './nearest-name.ts'
 import { hideSecrets } from './secret-redaction.ts'
+import { warn } from './warn.ts'
 
 /** An object with a key for each option of a type. The compiler notices if one is missing. */
 export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, unknown>>
@@ -16,13 +17,17 @@ export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, u
  */
 export type NamesFor<Options> = [OptionNames<Options>][Options extends unknown ? 0 : never]
 
-/** The part of a node that is needed to emit the warning. */
+interface Mistake {
+  readonly type: 'warning'
+  readonly code: 'option-unknown' | 'group-wildcard'
+  readonly text: string
+  readonly causes: []
+}
+
+/** A node, or a tab. */
 interface WarnedNode {
   readonly clock: { defer(callback: () => void): void }
-  emit(
-    type: 'warning',
-    warning: { type: 'warning'; code: 'option-unknown'; text: string; causes: [] },
-  ): boolean
+  emit(type: 'warning', warning: Mistake): boolean
 }
 
 /** The usual events of other libraries, with the events of a node that take their place. */
@@ -62,30 +67,25 @@ export function refuseUnknownOptions<Options extends object>(
   options: Options,
   names: NamesFor<Options>,
 ): void {
-  const keys = Object.keys(checkObject(`the argument with the options of ${call}`, options))
-  const unknown = keys.find((key) => !Object.hasOwn(names, key))
-  // Unknown getters cause only a warning, because a class may have getters that are not meant as
-  // options.
-  if (unknown === undefined) return void warnOfUnknownOptions(undefined, call, options, names)
-  throw new UsageError(`there is no option ${unknown} of ${call}; ${adviceFor(unknown, names)}`)
-}
-
-/**
- * For a released function that accepts any option, and so must not throw. Each mistake is reported
- * once: as the warning `option-unknown`, or on the console if there is no node or no handler.
- */
-export function warnOfUnknownOptions<Options extends object | undefined>(
-  node: WarnedNode | undefined,
-  call: string,
-  options: Options,
-  names: NamesFor<Options>,
-): void {
-  if (options === undefined || options === null) return
   // Programs call some functions for each message, so correct options cost no allocation.
-  let isRight = Object.getPrototypeOf(options) === Object.prototype
+  let isRight = Object.getPrototypeOf(options ?? 0) === Object.prototype
   for (const key in options) isRight &&= Object.hasOwn(names, key)
   if (isRight) return
-  for (const mistake of mistakesIn(options, names)) report(node, `${call} ignores ${mistake}`)
+
+  const what = `the argument with the options of ${call}`
+  if (options instanceof AbortSignal)
+    throw new UsageError(`${what} has to be an object, such as { signal }, not the signal itself`)
+  checkObject(what, options)
+
+  // A class may have methods and getters that are not meant as options, as an AbortController has
+  // `abort`. So a getter counts only if it resembles an option.
+  const known = Object.keys(names)
+  const getters = gettersOf(options).filter((name) => similarNames(name, known).length > 0)
+  const keys = [...Object.keys(options), ...getters]
+  const unknown = keys.find((key) => !Object.hasOwn(names, key))
+  if (unknown === undefined) return
+  const advice = suggestName(unknown, known, 'option')
+  throw new UsageError(`there is no option ${unknown} of ${call}; ${advice}`)
 }
 
 /**
@@ -108,35 +108,34 @@ export function warnOfUnknownEvent(
     ours.length > 0
       ? `did you mean ${ours.join(' or ')}?`
       : suggestName(type, Object.keys(names), 'event')
-  report(node, `${owner} never emits the event ${type}; ${advice}`)
+  report(node, 'option-unknown', `${owner} never emits the event ${type}; ${advice}`)
+}
+
+/**
+ * Warns of a method that has options but no handler, because it may be misspelt. It does not throw,
+ * because a server may have only some methods of its service.
+ */
+export function warnOfUnservedMethods(
+  node: WarnedNode,
+  service: string,
+  defined: readonly string[],
+  served: readonly string[],
+): void {
+  for (const method of defined.filter((name) => !served.includes(name))) {
+    const advice = suggestName(method, served, 'method')
+    report(node, 'option-unknown', `the service ${service} has no handler for ${method}; ${advice}`)
+  }
 }
 
 /** For a pattern with the wildcards of MQTT, which are ordinary characters here. */
 export function warnOfMqttPattern(node: WarnedNode | undefined, pattern: string): void {
   const meant = pattern.replace(/(?<=^|\/)[#+](?=\/|$)/g, '*')
   if (meant === pattern) return
-  report(node, `# and + are no wildcards in the pattern ${pattern}; did you mean ${meant}?`)
-}
-
-/** Whether `text` is one of this module's console warnings about an unknown option or event. */
-export function isOptionWarning(text: string): boolean {
-  return /^lyre: .+; (did you mean|the only \w+ is|the (option|event)s are|no \w+ has a similar) /.test(
-    text,
+  report(
+    node,
+    'group-wildcard',
+    `# and + are no wildcards in the pattern ${pattern}; did you mean ${meant}?`,
   )
-}
-
-function mistakesIn(options: unknown, names: object): string[] {
-  const isPlain = typeof options === 'object' && !Array.isArray(options)
-  if (!isPlain || options instanceof AbortSignal) {
-    const given = typeof options === 'object' ? shown(options) : `a ${typeof options}`
-    return [`${given}, because it takes an object; ${adviceFor('', names)}`]
-  }
-  // Methods are not reported as unknown options, because an AbortController, which has `abort`, may
-  // be passed as `{ signal }`.
-  const keys = [...Object.keys(options as object), ...gettersOf(options as object)]
-  return keys
-    .filter((key) => !Object.hasOwn(names, key))
-    .map((key) => `the unknown option ${key}; ${adviceFor(key, names)}`)
 }
 
 /** The names of the getters that an object has from its classes. */
@@ -149,22 +148,14 @@ function gettersOf(options: object): string[] {
   return [...getters, ...gettersOf(parent)]
 }
 
-function adviceFor(key: string, names: object): string {
-  return suggestName(key, Object.keys(names), 'option')
-}
-
-function report(node: WarnedNode | undefined, mistake: string): void {
+/** Each mistake is reported once, and in a later turn, so that no handler interrupts the call. */
+function report(node: WarnedNode | undefined, code: Mistake['code'], mistake: string): void {
   const text = hideSecrets(mistake)
   const reported = reportedOf.get(node ?? NO_NODE) ?? new RecentMap<string, true>(REPORTED_MAX)
   if (reported.has(text)) return
   reportedOf.set(node ?? NO_NODE, reported.set(text, true))
-  // biome-ignore lint/style/noRestrictedGlobals: a program may listen to no warning.
-  const print = (): void => console.warn(`lyre: ${text}`)
-  if (node === undefined) print()
-  else {
-    node.clock.defer(() => {
-      if (!node.emit('warning', { type: 'warning', code: 'option-unknown', text, causes: [] }))
-        print()
-    })
-  }
+
+  const warning: Mistake = { type: 'warning', code, text, causes: [] }
+  if (node === undefined) warn(node, warning)
+  else node.clock.defer(() => warn(node, warning))
 }

@@ -4,7 +4,6 @@
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { internalsOf, requireInternals } from '../base/internals.ts'
 import type { Lyre } from '../node/lyre.ts'
-import type { WithValues } from '../node/values/hidden-subscriptions.ts'
 
 export { onAbort, pause } from '../base/abort-signals.ts'
 export {
@@ -54,7 +53,7 @@ export {
   type OptionNames,
   refuseUnknownOptions,
   warnOfMqttPattern,
-  warnOfUnknownOptions,
+  warnOfUnservedMethods,
 } from '../base/unknown-options.ts'
 export { Waiters, type WaitLimits } from '../base/waiters.ts'
 export { listNames, sanitize } from '../base/wording.ts'
@@ -143,7 +142,7 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
  * later changes itself. It does not count as a read of the program either.
  */
 export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
-  return requireInternals<WithValues>(lyre).openValues().list(key)
+  return requireInternals(lyre).openValues().list(key)
 }
 export type { LoopOwner } from '../node/lifecycle/work-context.ts'
 export { heldEventsOf, settingsOf, workContextOf } from '../node/node-internals.ts'

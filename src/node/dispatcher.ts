@@ -3,55 +3,23 @@
 
 import { EventEmitter } from 'eventemitter3'
 import { channelOfGroup, STARTING_GROUP } from '../../protocol/channels/channels.ts'
-import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { CallSite } from '../base/call-site.ts'
-import type { Waiters } from '../base/waiters.ts'
-import type { Host } from '../host/host.ts'
+import type { NodeAssembly } from '../base/internals.ts'
 import { BurstError } from './burst-error.ts'
-import type { Channels } from './channels/channels.ts'
-import type { Rights } from './devices/rights.ts'
-import type { Driver } from './driver.ts'
-import type { WorkContext } from './lifecycle/work-context.ts'
-import type { Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
 import { Backlog } from './reporting/backlog.ts'
 import { Backlogs } from './reporting/backlogs.ts'
 import { EventStream } from './reporting/event-stream.ts'
 import type { HandlerEvent, LyreEvent, ReceivedMessage } from './reporting/events.ts'
 import { HeldEvents, type ProgramEvent } from './reporting/held-events.ts'
-import type { LibraryListeners } from './reporting/library-listeners.ts'
-import type { Problems } from './reporting/problems.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 import { Warnings } from './reporting/warnings.ts'
 import { WatchedListeners } from './reporting/watched-listeners.ts'
-import type { HeardEvents } from './status/heard-events.ts'
-import type { SimulationHooks } from './transport/simulation-hooks.ts'
-import type { UsageWarnings } from './usage-warnings/usage-warnings.ts'
 
 /** A feature that follows the events of its node. */
 export interface EventObserver {
   /** Gets each event that is no message, also those of channel groups, before the program does. */
   handleEvent(event: LyreEvent): void
-}
-
-/** What the dispatcher needs of its node. A feature is undefined until its first use. */
-interface DispatchingNode {
-  readonly host: Host
-  readonly settings: Settings
-  readonly hooks: SimulationHooks | undefined
-  readonly waiters: Waiters
-  readonly problems: Problems
-  readonly harmony: Harmony
-  readonly driver: Driver
-  readonly work: WorkContext
-  readonly listeners: LibraryListeners
-  readonly usageWarnings: UsageWarnings
-  readonly observers: readonly (EventObserver | undefined)[]
-
-  // The features on the path of a message.
-  readonly rights: Rights
-  readonly heardEvents: HeardEvents
-  readonly channels: Channels | undefined
 }
 
 const SLOW_LOOP =
@@ -68,13 +36,13 @@ export class Dispatcher {
   readonly backlogs: Backlogs
   readonly watchedListeners: WatchedListeners
   readonly #lyre: PublicNode
-  readonly #node: DispatchingNode
+  readonly #node: NodeAssembly
   readonly #warnings: Warnings
   readonly #streams = new Set<EventStream>()
   /** Whether the program has got the `stop` of the stop that is still under way. */
   #hasAnnouncedStop = false
 
-  constructor(lyre: PublicNode, node: DispatchingNode) {
+  constructor(lyre: PublicNode, node: NodeAssembly) {
     this.#lyre = lyre
     this.#node = node
     this.#warnings = new Warnings(lyre, node.problems)

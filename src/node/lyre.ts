@@ -25,9 +25,9 @@ import { noteLogged } from '../base/failure-observer.ts'
 import type { Content } from '../base/message-content.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import {
+  refuseUnknownOptions,
   warnOfMqttPattern,
   warnOfUnknownEvent,
-  warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
 import { noteStandby } from '../base/work-observer.ts'
 import { UsageError } from '../errors.ts'
@@ -249,7 +249,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    *   sibling whose parent does not run; NetworkError if a port is in use.
    */
   async start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
-    warnOfUnknownOptions(this, 'start()', options, { signal: true })
+    refuseUnknownOptions('start()', options, { signal: true })
     const { signal } = options
     checkSignal(signal)?.throwIfAborted()
     if (this.#node.settings.want?.length) this.#node.openValues()
@@ -278,7 +278,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * siblings stop with it. It also ends the waits of a start().
    * @param options `lingerMs`: the longest time for the whole stop, in milliseconds. An aborted
    *   `signal` ends all waiting at once.
-   * @throws UsageError if an option is wrong. The node then runs on.
+   * @throws UsageError if an option is wrong, and the node then runs on. For an unknown option, it
+   *   stops first.
    */
   async stop(
     options: {
@@ -286,7 +287,6 @@ export class Lyre extends EventEmitter<LyreEvents> {
       readonly signal?: AbortSignal | undefined
     } = {},
   ): Promise<void> {
-    warnOfUnknownOptions(this, 'stop()', options, { lingerMs: true, signal: true })
     const { lingerMs } = options
     const signal = checkSignal(options.signal ?? undefined)
     if (lingerMs !== undefined && !(lingerMs >= 0))
@@ -296,6 +296,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const stopped = this.#driver.stop({ lingerMs, signal }, readers)
     await (this.#node.siblings?.stopWith(stopped, { lingerMs, signal }) ?? stopped)
     this.#leaveFamily(startCount)
+    refuseUnknownOptions('stop()', options, { lingerMs: true, signal: true })
   }
 
   /** Detaches a sibling from its parent, unless start() was called again meanwhile. */
@@ -352,7 +353,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     round: Round,
     options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined } = {},
   ): Promise<void> {
-    warnOfUnknownOptions(this, 'every()', options, { signal: true, name: true })
+    refuseUnknownOptions('every()', options, { signal: true, name: true })
     const { hooks, work } = this.#node
     return repeat(this, ms, round, options, { onError: hooks?.handleFailedRound, work })
   }
@@ -650,7 +651,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } = {},
   ): Promise<Peer[]> {
     checkObject('options', options)
-    warnOfUnknownOptions(this, 'waitForPeers()', options, {
+    refuseUnknownOptions('waitForPeers()', options, {
       group: true,
       signal: true,
       timeoutMs: true,
@@ -706,7 +707,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } = {},
   ): Promise<Synced> {
     checkObject('options', options)
-    warnOfUnknownOptions(this, 'synced()', options, {
+    refuseUnknownOptions('synced()', options, {
       group: true,
       name: true,
       signal: true,
@@ -756,7 +757,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
     // Loops call this for each message, so check for misspelt options only if neither `peer` nor
     // `group` is set.
-    if (group === undefined) warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
+    if (group === undefined) refuseUnknownOptions('congested()', options, QUEUE_OPTIONS)
     return congestion.isCongested(undefined, group, everyMember)
   }
 
@@ -778,7 +779,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } = {},
   ): Promise<void> {
     checkObject('options', options)
-    warnOfUnknownOptions(this, 'drained()', options, QUEUE_OPTIONS)
+    refuseUnknownOptions('drained()', options, QUEUE_OPTIONS)
     const { group, everyMember, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
     const uuid = options.peer === undefined ? undefined : this.#sender.uuidOf(options.peer)
     await this.#node.congestion.drained({ uuid, group, everyMember }, { signal, timeoutMs })
@@ -794,7 +795,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
     checkObject('options', options)
-    warnOfUnknownOptions(this, 'events()', options, { signal: true })
+    refuseUnknownOptions('events()', options, { signal: true })
     noteStandby(true)
     if (this.#node.wantsValuesUnasked) this.#node.openValues()
     return this.#events.openStream(checkSignal(options.signal), captureSite(this.events))

@@ -11,23 +11,18 @@ import { captureSite } from '../base/call-site.ts'
 import { Credentials } from '../base/credentials.ts'
 import { setInternals } from '../base/internals.ts'
 import { framesOf } from '../base/message-content.ts'
-import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
-import type { WithTick } from '../base/tick-loops.ts'
-import { warnOfUnknownOptions } from '../base/unknown-options.ts'
+import type { SocketNode } from '../base/socket-node.ts'
 import { checkTimeout, Waiters } from '../base/waiters.ts'
 import { noteRead } from '../base/work-observer.ts'
 import type { Host } from '../host/host.ts'
 import { Channels } from './channels/channels.ts'
-import type { WithPeerGroups } from './channels/peer-channels.ts'
 import { createSendQueues } from './channels/send-queues.ts'
 import type { SendQueues } from './channels/slow-peers.ts'
 import { Congestion } from './congestion.ts'
-import type { Describer, WithDescriber } from './descriptions/describer.ts'
-import type { PeerDescriptions, WithDescriptions } from './descriptions/peer-descriptions.ts'
+import type { Describer } from './descriptions/describer.ts'
+import type { PeerDescriptions } from './descriptions/peer-descriptions.ts'
 import { type DeviceGate, membershipOf } from './devices/device-gate.ts'
-import type { WithDevice } from './devices/device-node.ts'
 import { createDeviceNode, type DeviceNode } from './devices/device-node.ts'
-import type { WithRights } from './devices/rights.ts'
 import { Rights } from './devices/rights.ts'
 import { Dispatcher, type EventObserver } from './dispatcher.ts'
 import { Driver } from './driver.ts'
@@ -36,26 +31,19 @@ import { ValueDelivery } from './ending/value-delivery.ts'
 import { repeat } from './lifecycle/periodic-loop.ts'
 import { SharedTick } from './lifecycle/shared-tick.ts'
 import { searchAtStart } from './lifecycle/start-search.ts'
-import type { WithShutdown } from './lifecycle/stop-participant.ts'
 import { WorkContext } from './lifecycle/work-context.ts'
-import type { WithLists } from './lists/list-queries.ts'
 import { ListQueries } from './lists/list-queries.ts'
 import { awaitStart, awaitSync } from './lists/sync-waits.ts'
-import type { WithLogExchange } from './log/log-channel.ts'
 import { LogChannel } from './log/log-channel.ts'
-import type { WithCredentials } from './log/stream.ts'
 import { LIMITS, type Settings } from './options/settings.ts'
 import type { NodeContext } from './parts/context.ts'
 import { createSocketNode } from './parts/socket-node.ts'
 import type { PublicNode } from './public-node.ts'
-import type { WithListeners } from './reporting/library-listeners.ts'
 import { LibraryListeners } from './reporting/library-listeners.ts'
-import type { WithProblems } from './reporting/problems.ts'
 import { Problems } from './reporting/problems.ts'
 import type { Membership } from './security/membership.ts'
 import { Sender } from './sender.ts'
-import type { WithFamily } from './siblings/sibling-creation.ts'
-import type { SiblingNodes } from './siblings/sibling-nodes.ts'
+import type { SiblingNode, SiblingNodes } from './siblings/sibling-nodes.ts'
 import { StateFolder } from './state/state-folder.ts'
 import { HeardEvents } from './status/heard-events.ts'
 import type { MetricSource } from './status/library-metrics.ts'
@@ -65,34 +53,14 @@ import { VolatileFolders } from './status/volatile-folders.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
 import { warnOfLongQueue } from './usage-warnings/long-queue.ts'
 import { UnreadValues } from './usage-warnings/unread-values.ts'
-import { UsageWarnings, type WithUsageWarnings } from './usage-warnings/usage-warnings.ts'
-import type { WithValues } from './values/hidden-subscriptions.ts'
+import { UsageWarnings } from './usage-warnings/usage-warnings.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
 import { LIBRARY_PREFIX, Values } from './values/values.ts'
 
 /**
- * The internals of one node. Libraries and features reach them with internalsOf(), each through its
- * own interface.
+ * The internals of one node. Libraries and features reach them with internalsOf().
  */
-export class NodeAssembly
-  implements
-    WithCredentials,
-    WithDescriber,
-    WithDescriptions,
-    WithDevice,
-    WithFamily,
-    WithListeners,
-    WithLists,
-    WithLogExchange,
-    WithUsageWarnings,
-    WithPeerGroups,
-    WithProblems,
-    WithRights,
-    WithShutdown,
-    WithSocketNode,
-    WithTick,
-    WithValues
-{
+export class NodeAssembly {
   readonly host: Host
   readonly hooks: SimulationHooks | undefined
   readonly settings: Settings
@@ -141,8 +109,10 @@ export class NodeAssembly
   #trialValues: Values | undefined
 
   // Features that are created at their first use.
+  /** The siblings that this node has created. */
   siblings: SiblingNodes | undefined
-  family: WithFamily['family']
+  /** Set if this node is a sibling: the siblings of its parent, and its own entry among them. */
+  family: { readonly siblings: SiblingNodes; readonly node: SiblingNode } | undefined
   channels: Channels | undefined
   values: Values | undefined
   watches: StatusWatches | undefined
@@ -249,6 +219,7 @@ export class NodeAssembly
     ]
   }
 
+  /** Like every(), but a round may come up to a tenth early, when the node is awake anyway. */
   everyTick(ms: number, round: () => unknown, name: string): Promise<void> {
     return repeat(this.#lyre, ms, round, { name }, { timers: this.#tick })
   }
@@ -367,8 +338,6 @@ export class NodeAssembly
         if (driver.phase !== 'started') limits.timeoutMs = await awaitStart(this, limits)
         return awaitSync({ clock, harmony, driver, waiters: this.waiters }, options, limits)
       },
-      warnOfUnknownOptions: (call, options) =>
-        warnOfUnknownOptions(this.#lyre, call, options, { signal: true, timeoutMs: true }),
       setMember: (group, isMember) =>
         isMember ? this.sender.joinAny(group) : this.sender.leaveAny(group),
       beforeStop: (hook) => this.#lyre.beforeStop(hook),

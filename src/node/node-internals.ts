@@ -3,28 +3,29 @@
 import { requireInternals } from '../base/internals.ts'
 import type { Shutdown } from './ending/shutdown.ts'
 import type { WorkContext } from './lifecycle/work-context.ts'
-import type { NodeAssembly } from './node-assembly.ts'
 import type { Settings } from './options/settings.ts'
 import type { EventStream } from './reporting/event-stream.ts'
 import type { HeldEvents } from './reporting/held-events.ts'
 
+export type { EventStream }
+
 export function heldEventsOf(lyre: object): HeldEvents {
-  return requireInternals<NodeAssembly>(lyre).events.held
+  return requireInternals(lyre).events.held
 }
 
 export function workContextOf(lyre: object): WorkContext {
-  return requireInternals<NodeAssembly>(lyre).work
+  return requireInternals(lyre).work
 }
 
 export function settingsOf(lyre: object): Settings {
-  return requireInternals<NodeAssembly>(lyre).settings
+  return requireInternals(lyre).settings
 }
 
 /** The events for another process, which slows its senders only once it is seen to read. */
 export function openForwardedStream(lyre: object): EventStream {
-  return requireInternals<NodeAssembly>(lyre).events.openStream(undefined, undefined)
+  return requireInternals(lyre).events.openStream(undefined, undefined)
 }
 
 export function shutdownOf(lyre: object): Shutdown {
-  return requireInternals<NodeAssembly>(lyre).shutdown
+  return requireInternals(lyre).shutdown
 }

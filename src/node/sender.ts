@@ -9,37 +9,19 @@ import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { MessageCounts } from '../../protocol/peers/peer/queued-message.ts'
 import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { checkObject } from '../base/argument-checks.ts'
+import type { NodeAssembly } from '../base/internals.ts'
 import { type Content, framesOf } from '../base/message-content.ts'
 import { peerNamed } from '../base/peer-names.ts'
-import { warnOfUnknownOptions } from '../base/unknown-options.ts'
+import { refuseUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
-import type { Channels, SendOptions } from './channels/channels.ts'
-import type { Congestion } from './congestion.ts'
+import type { SendOptions } from './channels/channels.ts'
 import { ContentCopies } from './content-copies.ts'
-import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
-import type { Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
-import { LATE_WORK, type LibraryListeners } from './reporting/library-listeners.ts'
-import type { SimulationHooks } from './transport/simulation-hooks.ts'
+import { LATE_WORK } from './reporting/library-listeners.ts'
 import { warnOfDates } from './usage-warnings/dates.ts'
 import { warnOfWildcard } from './usage-warnings/group-wildcards.ts'
-import type { UsageWarnings } from './usage-warnings/usage-warnings.ts'
-import { isOfProgram, type ValueOptions, type Values } from './values/values.ts'
-
-/** What a sender needs of its node. */
-interface SendingNode {
-  readonly harmony: Harmony
-  readonly settings: Settings
-  readonly hooks: SimulationHooks | undefined
-  readonly driver: Driver
-  readonly congestion: Congestion
-  readonly channels: Channels | undefined
-  readonly rights: Rights
-  readonly listeners: LibraryListeners
-  readonly usageWarnings: UsageWarnings
-  openValues(): Values
-}
+import { isOfProgram, type ValueOptions } from './values/values.ts'
 
 const UUID_DIGITS = 32
 const OBJECT_IN_WHISPER = ': to send an object, use JSON.stringify()'
@@ -52,7 +34,7 @@ export class Sender {
   /** Undefined with the option `zeroCopy`. */
   readonly copies: ContentCopies | undefined
   readonly #lyre: PublicNode
-  readonly #node: SendingNode
+  readonly #node: NodeAssembly
   readonly #harmony: Harmony
   readonly #driver: Driver
   readonly #messages: Readonly<MessageCounts>
@@ -61,7 +43,7 @@ export class Sender {
   /** How many bytes our group names take up in a HELLO. */
   #groupBytes = 0
 
-  constructor(lyre: PublicNode, node: SendingNode) {
+  constructor(lyre: PublicNode, node: NodeAssembly) {
     this.#lyre = lyre
     this.#node = node
     this.#harmony = node.harmony
@@ -228,7 +210,7 @@ export class Sender {
   set(key: string, value: unknown, options: ValueOptions): void {
     const node = this.#node
     if (options === null) checkObject('options', options)
-    warnOfUnknownOptions(this.#lyre, 'set()', options, { group: true, keepMs: true, ageMs: true })
+    refuseUnknownOptions('set()', options, { group: true, keepMs: true, ageMs: true })
     if (typeof key === 'string' && isOfProgram(key)) this.#noteIfLate()
 
     const dates: Path[] | undefined = typeof value === 'object' ? [] : undefined

@@ -130,6 +130,13 @@ export class IncomingCalls {
       options.set(method, { ...options.get(method), arguments: argumentsValidatorOf(list) })
     }
 
+    const reserved = methods.find((method) => method in Object.prototype)
+    if (reserved !== undefined) {
+      throw new UsageError(
+        `peers cannot call ${service}.${reserved}, because every JavaScript object has that name, so choose another`,
+      )
+    }
+
     const handlerOf = (method: string): ((...args: readonly unknown[]) => Promise<unknown>) => {
       const name = `${service}.${method}`
       const single = oneAtATime.includes(method) ? { name, cancelTimeoutMs } : undefined
@@ -139,10 +146,6 @@ export class IncomingCalls {
     const definition = defineService<typeof handlers>(service, Object.fromEntries(options))
     const onError = (error: unknown): void => this.#report(error)
     this.#served.set(service, serve(this.#lyre, definition, handlers, { onError }))
-    const reserved = methods.filter((method) => method in Object.prototype)
-    if (reserved.length === 0) return
-    const text = `the service ${service} ignores ${reserved.join(', ')}: peers cannot call a name that every JavaScript object has, so choose another`
-    this.#lyre.emit('warning', { type: 'warning', code: 'option-unknown', text, causes: [] })
   }
 
   /**

@@ -146,19 +146,14 @@ t.test('a sender that awaits drained() never exceeds a limit', async (t) => {
   t.same(alice.story, ['enter bob'])
 })
 
-t.test('a sender that does not wait loses the peer, which enters again', async (t) => {
+t.test('a sender that does not wait gets an error, and keeps its peer', async (t) => {
   const limits = { queueBytesMax: 4 * 2 ** 20 }
   const [alice, bob] = await createNodes(t, ['alice', 'bob'], { limits })
   const content = pattern(2 ** 20)
   let queued = 0
-  for (let index = 0; index < 40; index++) queued += alice.lyre.whisper(bob.lyre.uuid, content)
-  t.ok(queued > 3 && queued < 40, `${queued} of 40 were queued`)
-  t.match(await alice.next('exit'), { cause: 'limit' })
-  await alice.next('enter')
-  t.equal(alice.lyre.diagnostics().counters['mailbox-overflow'], 1)
-  t.equal(alice.lyre.whisper(bob.lyre.uuid, 'again'), 1)
-  await bob.heard.next(
-    'the last',
-    (event) => event.type === 'whisper' && text(event.content) === 'again',
-  )
+  t.throws(() => {
+    while (queued < 40) queued += alice.lyre.whisper(bob.lyre.uuid, content)
+  }, /drained\(\)/)
+  for (let index = 0; index < queued; index++) await bob.next('whisper')
+  t.same(alice.story, ['enter bob'])
 })

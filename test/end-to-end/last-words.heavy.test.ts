@@ -20,7 +20,7 @@ async function create(t) {
     .on('record', ({ record }) => lines.push(record))
     .on('restart', () => lines.push('restart'))
   const run = (body, options = {}) => {
-    const all = JSON.stringify({ ...network, log: { level: 'info' }, ...options })
+    const all = JSON.stringify({ ...network, log: { level: 'info' }, searchMs: 0, ...options })
     const program = `const lyre = require(${JSON.stringify(LIBRARY)}).createLyre(${all}); ${body}`
     return startProgram(t, process.execPath, ['-e', program])
   }

@@ -35,7 +35,7 @@ t.test(
     t.match(await program.next('bed '), key.publicKey)
     program.process.kill('SIGTERM')
     await program.next('stopped')
-    t.equal(await program.exited, 0, 'although its interval still runs')
+    t.equal(await program.exited, 'SIGTERM', 'although its interval still runs')
     t.equal(program.errors, 'bed: unheard [2J\n')
   },
 )
@@ -79,7 +79,7 @@ t.test('a signal also stops a node that was started again', NEEDS_SIGNALS, async
   const program = new Command(spawn(process.execPath, args, { env: { LYRE_OPEN: '1' } }))
   t.teardown(() => program.process.kill('SIGKILL'))
   await program.next('stopped')
-  t.equal(await program.exited, 0)
+  t.equal(await program.exited, 'SIGTERM')
 })
 
 for (const [moment, rest] of Object.entries({
@@ -93,15 +93,19 @@ for (const [moment, rest] of Object.entries({
     "const map = await openMap(await startLyre(options), 'a', { memory: true, findMs: 0 }); setInterval(() => map.get('a'), 1); signal()",
   'while it waits for ever': 'await startLyre(options); signal(); await new Promise(() => {})',
 })) {
-  t.test(`a signal ends a program with 0 and no error, ${moment}`, NEEDS_SIGNALS, async (t) => {
-    const source = `import { startLyre } from 'lyre'; import { openMap } from 'lyre/maps'
+  t.test(
+    `a program ends by its signal and without an error, ${moment}`,
+    NEEDS_SIGNALS,
+    async (t) => {
+      const source = `import { startLyre } from 'lyre'; import { openMap } from 'lyre/maps'
       const options = { interface: '127.0.0.1', beacon: false }
       const signal = () => process.kill(process.pid, 'SIGTERM')
       ${rest}`
-    const args = ['--input-type=module', '--eval', source]
-    const program = new Command(spawn(process.execPath, args, { env: { LYRE_OPEN: '1' } }))
-    t.teardown(() => program.process.kill('SIGKILL'))
-    t.equal(await program.exited, 0)
-    t.notMatch(program.errors, /Error/)
-  })
+      const args = ['--input-type=module', '--eval', source]
+      const program = new Command(spawn(process.execPath, args, { env: { LYRE_OPEN: '1' } }))
+      t.teardown(() => program.process.kill('SIGKILL'))
+      t.equal(await program.exited, 'SIGTERM')
+      t.notMatch(program.errors, /Error/)
+    },
+  )
 }

@@ -21,8 +21,6 @@ import {
 import { exportFeed, openFeed, saveFeed } from '../../src/libraries/feeds/index.ts'
 import { fence, vote, whileLeader } from '../../src/libraries/leaders/index.ts'
 import { serveRun, serveWeb } from '../../web/server/index.ts'
-import { wholeList } from '../support/list-patterns.ts'
-import { playProgram } from '../support/scenarios.ts'
 
 const LOOPBACK = { interface: '127.0.0.1' }
 const PLAN = planRun({ seed: 1, nodes: 2, ms: 1_000, calmMs: 0, faults: 'none' })
@@ -33,8 +31,6 @@ function idle() {}
 async function createStage() {
   const simulation = new Simulation({ seed: 1, wifi: 'n' })
   const [ada, bob] = ['ada', 'bob'].map((name) => simulation.createLyre({ name, state: '/state' }))
-  const emitted = []
-  ada.on('warning', ({ code, text }) => code === 'option-unknown' && emitted.push(text))
   const prepare = async () => {
     await Promise.all([ada.start(), bob.start()])
     await ada.waitForPeers(1)
@@ -48,24 +44,19 @@ async function createStage() {
     ada,
     bob,
     disk: ada.disk,
-    emitted,
     ...(await simulation.runUntil(prepare())),
   }
 }
 
-/** What a call throws, emits and prints within a virtual second. */
-async function outcomeOf(t, call, options) {
+/** What a call throws within a virtual second. */
+async function errorOf(call, options) {
   const stage = await createStage()
-  const { simulation, emitted } = stage
-  const printed = t.capture(console, 'warn', idle).args
   const errors = []
   const ended = (async () => await call(stage, options))().catch((error) => errors.push(error))
   if (OUTSIDE.has(call)) await ended
-  else await simulation.run(1_000)
-  const [error] = errors
-  const outcome = { error, emitted, printed: printed().flat(), digest: simulation.digest() }
-  await simulation.stop()
-  return outcome
+  else await stage.simulation.run(1_000)
+  await stage.simulation.stop()
+  return errors[0]
 }
 
 const OUTSIDE = new Set()
@@ -75,7 +66,7 @@ function outside(call) {
   return call
 }
 
-const THROWING = {
+const CALLS = {
   'createLyre()': (_, typo) => createLyre({ ...LOOPBACK, ...typo }),
   'the option log': (_, log) => createLyre({ ...LOOPBACK, log }),
   'the option limits': (_, limits) => createLyre({ ...LOOPBACK, limits }),
@@ -113,10 +104,6 @@ const THROWING = {
   'check()': outside((_, typo) => check('shop.mjs', typo)),
   'serveWeb()': ({ ada }, typo) => serveWeb(ada, { port: 0, ...typo }),
   'serveRun()': (_, typo) => serveRun('run', { port: 0, ...typo }),
-}
-
-/** The node emits the warning. */
-const EMITTING = {
   'start()': ({ ada }, typo) => ada.start(typo),
   'stop()': ({ ada }, typo) => ada.stop(typo),
   'every()': ({ ada }, typo) => ada.every(100, idle, typo),
@@ -133,10 +120,6 @@ const EMITTING = {
   'feed.read()': ({ feed }, typo) => feed.read(idle, typo),
   'feed.delivered()': async ({ feed }, typo) => feed.delivered(await feed.append(1), typo),
   'feed.fetched()': ({ feed }, typo) => feed.fetched(typo),
-}
-
-/** These have no node, so they print the warning. */
-const PRINTING = {
   'channel.send()': ({ ada, bob }, typo) => ada.channel('acme').send(bob.uuid, 'hi', typo),
   'the option mailboxPort': ({ simulation }, typo) =>
     simulation.createLyre({ mailboxPort: { from: 50_000, to: 50_001, ...typo } }),
@@ -181,53 +164,35 @@ const PRINTING = {
   'run()': outside((_, typo) => run(PLAN, {}, typo)),
 }
 
-for (const [name, call] of Object.entries(THROWING)) {
+for (const [name, call] of Object.entries(CALLS)) {
   t.test(`${name} refuses a misspelt option`, async (t) => {
-    const { error } = await outcomeOf(t, call, { typo: 1 })
+    const error = await errorOf(call, { typo: idle })
     t.match(error, { name: 'UsageError', message: /there is no (option |setting \w+\.)typo\b/ })
   })
 }
 
-let typoCount = 0
-for (const [where, calls] of Object.entries({ emitted: EMITTING, printed: PRINTING })) {
-  for (const [name, call] of Object.entries(calls)) {
-    t.test(`${name} warns of a misspelt option, and the run stays the same`, async (t) => {
-      // A process prints each text only once.
-      const typo = `typo${typoCount++}`
-      const right = await outcomeOf(t, call, {})
-      const wrong = await outcomeOf(t, call, { [typo]: idle })
-      t.same([...right.emitted, ...right.printed], [], 'correct options cause no warning')
-      t.equal(wrong.error, undefined)
-      t.match(wrong[where], wholeList([`ignores the unknown option ${typo};`]))
-      t.equal(wrong.emitted.length + wrong.printed.length, 1)
-      t.equal(wrong.digest, right.digest)
-    })
-  }
-}
-
-t.test('the disk warns of an option of node:fs that it does not obey', async (t) => {
-  const { printed } = await outcomeOf(t, async ({ disk }) => {
-    await disk.readFile('/file', { flag: 'a+', signal: new AbortController().signal })
-    await disk.stat('/file', { bigint: true })
-    await disk.readdir('/', 'buffer')
-    await disk.rm('/file', { maxRetries: 3 })
-    await disk.rmdir('/empty', { recursive: true })
-  })
-  t.match(
-    printed,
-    wholeList([
-      'readFile() ignores the unknown option flag; did you mean flag: r?',
-      'readFile() ignores the unknown option signal;',
-      'stat() ignores the unknown option bigint; the only option is bigint: false',
-      'readdir() ignores the unknown option encoding;',
-      'rm() ignores the unknown option maxRetries;',
-      'rmdir() ignores the unknown option recursive;',
-    ]),
-  )
+t.test('stop() stops the node before it refuses a misspelt option', async (t) => {
+  const { simulation, ada } = await createStage()
+  await t.rejects(simulation.runUntil(ada.stop({ linger: 5 })), /did you mean lingerMs/)
+  t.equal(ada.state, 'stopped')
+  await simulation.stop()
 })
 
-t.test('an option of node:fs that changes nothing causes no warning', async (t) => {
-  const outcome = await outcomeOf(t, async ({ disk }) => {
+t.test('the disk refuses an option of node:fs that it does not obey', async (t) => {
+  for (const [call, message] of [
+    [
+      ({ disk }) => disk.readFile('/file', { flag: 'a+' }),
+      'flag of readFile(); did you mean flag: r?',
+    ],
+    [({ disk }) => disk.stat('/file', { bigint: true }), 'bigint of stat(); the only option is'],
+    [({ disk }) => disk.readdir('/', 'buffer'), 'encoding of readdir();'],
+    [({ disk }) => disk.rmdir('/empty', { recursive: true }), 'recursive of rmdir();'],
+  ])
+    t.match(await errorOf(call), { message })
+})
+
+t.test('an option of node:fs that changes nothing is accepted', async (t) => {
+  const error = await errorOf(async ({ disk }) => {
     await disk.writeFile('/file', '', { signal: undefined })
     await disk.open('/file', 'r+', { flag: 'r+' })
     await disk.lstat('/file', { bigint: false })
@@ -236,11 +201,11 @@ t.test('an option of node:fs that changes nothing causes no warning', async (t) 
     await disk.rmdir('/empty', { maxRetries: 0 })
     await Promise.all(['/file'].map(disk.stat))
   })
-  t.same([outcome.error, outcome.printed], [undefined, []])
+  t.equal(error, undefined)
 })
 
-t.test('an observer may keep its own state without a warning', async (t) => {
-  const { printed } = await outcomeOf(t, ({ simulation }) => {
+t.test('an observer may keep its own state', async (t) => {
+  const error = await errorOf(({ simulation }) => {
     simulation.observe({ seen: [], event: idle })
     simulation.observe(
       new (class {
@@ -248,35 +213,15 @@ t.test('an observer may keep its own state without a warning', async (t) => {
       })(),
     )
   })
-  t.same(printed, [])
+  t.equal(error, undefined)
 })
 
-t.test(
-  'a scenario reports the misspelt options of its programs, and its run stays the same',
-  async (t) => {
-    const playWith = (typo) =>
-      playProgram(async ({ lyre }) => {
-        lyre.set('key', 1, typo)
-        await lyre.disk.mkdir('/new', typo)
-      })
-    const right = await playWith({})
-    const wrong = await playWith({ inScenario: 1 })
-    t.match(
-      wrong.warnings.toSorted(),
-      wholeList([/^lyre: mkdir\(\) ignores/, /^lyre: set\(\) ignores/]),
-    )
-    t.same([right.warnings, wrong.digest], [[], right.digest])
-  },
-)
-
-t.test('check() warns of a misspelt key in a range of seeds', async (t) => {
-  const printed = t.capture(console, 'warn', idle).args
-  await t.rejects(check('missing.mjs', { seeds: { first: 1, last: 2, step: 2 } }), /missing\.mjs/)
-  t.match(printed(), wholeList([[/seeds ignores the unknown option step;/]]))
+t.test('check() refuses a misspelt key in a range of seeds', async (t) => {
+  const seeds = { first: 1, last: 2, step: 2 }
+  await t.rejects(check('missing.mjs', { seeds }), /there is no option step of seeds/)
 })
 
-t.test('serveRun() warns of an option that needs a node', async (t) => {
-  const printed = t.capture(console, 'warn', idle).args
-  await (await serveRun('run', { host: '127.0.0.1', port: 0, room: 'CHAT' })).close()
-  t.match(printed(), wholeList([[/serveRun\(\) ignores the unknown option room;/]]))
+t.test('serveRun() refuses an option that needs a node', async (t) => {
+  const options = { host: '127.0.0.1', port: 0, room: 'CHAT' }
+  await t.rejects(serveRun('run', options), /there is no option room of serveRun/)
 })

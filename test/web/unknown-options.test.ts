@@ -3,34 +3,27 @@
  * here, beside a real server.
  */
 
-import { once } from 'node:events'
 import t from 'tap'
 import { all, defineService, join, serve, use } from '../../web/client/index.ts'
-import { wholeList } from '../support/list-patterns.ts'
 import { pretendBrowser } from '../support/pretended-browser.ts'
 import { start } from '../support/web-requests.ts'
 
 const LAMP = defineService('lamp')
 
-t.test('a tab warns of a misspelt option, or its server refuses it', async (t) => {
+t.test('a tab or its server refuses a misspelt option', async (t) => {
   const { server } = await start(t)
   pretendBrowser(t, server)
-  const tab = await join({ name: 'tab', typo: 1 })
+  await t.rejects(join({ name: 'tab', typo: 1 }), /there is no option typo of join\(\)/)
+  const tab = await join({ name: 'tab' })
   try {
-    const warning = {
-      'join()': () => {},
+    const calls = {
       'events()': () => tab.events({ typo: 1 }),
       'use()': () => use(tab, LAMP, { typo: 1 }),
       'all()': () => all(tab, LAMP, { typo: 1 }),
       'serve()': () => serve(tab, LAMP, {}, { typo: 1 }),
     }
-    for (const [name, call] of Object.entries(warning)) {
-      call()
-      t.match(
-        await once(tab, 'warning'),
-        wholeList([{ code: 'option-unknown', text: `${name} ignores the unknown option typo;` }]),
-      )
-    }
+    for (const [name, call] of Object.entries(calls))
+      t.throws(call, { name: 'UsageError', message: `there is no option typo of ${name};` })
 
     const refusal = { name: 'UsageError', message: /the keys of this command are/ }
     await t.rejects(tab.set('key', 1, { typo: 1 }), refusal)

@@ -8,7 +8,7 @@ import { isBytes, type Path, toPlainData } from '../../protocol/base/plain-data.
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { Content } from '../../src/base/message-content.ts'
-import { type NamesFor, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError } from '../../src/libraries/services/errors.ts'
 import { EventStream } from '../../src/node/reporting/event-stream.ts'
@@ -18,7 +18,6 @@ import type {
   LyreEvents,
   OverrunEvent,
 } from '../../src/node/reporting/events.ts'
-import type { WarningNode } from '../../src/node/reporting/warnings.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'
 import type { CallStep } from '../shared/call-bridge.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
@@ -64,24 +63,8 @@ export type BrowserEvents = Omit<LyreEvents, 'start'> & {
 /** The result of join(), also out of Vue's `ref()`, whose type drops the private members. */
 export type JoinedTab = Pick<BrowserLyre, keyof BrowserLyre>
 
-/**
- * For each BrowserLyre, an adapter with the clock that warnOfUnknownOptions() needs and BrowserLyre
- * does not expose.
- */
-const warningNodes = new WeakMap<JoinedTab, WarningNode>()
-
 /** Gives the maps of a tab access to its connection, so that they can send their own commands. */
 export const requestsOf = new WeakMap<JoinedTab, Connection['request']>()
-
-/** Lets a tab warn of unknown options, as a node does. */
-export function warnInTab<Options extends object>(
-  lyre: JoinedTab,
-  call: string,
-  options: Options,
-  names: NamesFor<Options>,
-): void {
-  warnOfUnknownOptions(warningNodes.get(lyre), call, options, names)
-}
 
 /** Create it with join(). */
 export class BrowserLyre extends EventEmitter<BrowserEvents> {
@@ -117,10 +100,6 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     this.#groups = new Set(options.groups)
     callsOf.set(this, this.#calls)
     requestsOf.set(this, (command, isBackground) => this.#connection.request(command, isBackground))
-    warningNodes.set(this, {
-      clock: { now: () => performance.now(), defer: (callback) => void setTimeout(callback) },
-      emit: (type, warning) => this.emit(type, warning),
-    })
     this.#connection = new Connection({
       line: (line) => this.#early?.push(line) ?? this.#read(line),
       forgotten: (error) => this.#rejoin(error),
@@ -141,6 +120,12 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
         "join() needs a browser: call it in useEffect() or onMounted(), or use startLyre() of 'lyre' on a server",
       )
     }
+    refuseUnknownOptions('join()', options, {
+      name: true,
+      headers: true,
+      groups: true,
+      reload: true,
+    })
     const lyre = new BrowserLyre(options)
     try {
       await lyre.#start().catch((error) => lyre.#awaitRejoin(error))
@@ -148,7 +133,6 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
       await lyre.stop()
       throw error
     }
-    warnInTab(lyre, 'join()', options, { name: true, headers: true, groups: true, reload: true })
     setTimeout(() => lyre.#readEarly())
     return lyre
   }
@@ -265,7 +249,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
-    warnInTab(this, 'events()', options, { signal: true })
+    refuseUnknownOptions('events()', options, { signal: true })
     const { signal } = options
     const stream = new EventStream(
       STREAM_LIMITS,

@@ -4,6 +4,7 @@
  */
 
 import { copyOptions } from '../../src/base/copy-options.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type {
   AllOptions,
@@ -20,7 +21,7 @@ import { checkPeerOption } from '../../src/libraries/services/remote-proxy.ts'
 import type { Implementation, Serving } from '../../src/libraries/services/serve.ts'
 import type { AnyService, ServiceDefinition } from '../../src/libraries/services/service.ts'
 import { READ_ONLY } from '../shared/tab-protocol.ts'
-import { BrowserLyre, type JoinedTab, type JoinOptions, warnInTab } from './browser-lyre.ts'
+import { BrowserLyre, type JoinedTab, type JoinOptions } from './browser-lyre.ts'
 import { trackHotUpdates } from './hot-reload.ts'
 import { followUpdates } from './page-updates.ts'
 import { ROOT } from './server-url-and-token.ts'
@@ -75,7 +76,7 @@ export function use<Methods extends object>(
   service: AnyService<Methods>,
   options: UseOptions = {},
 ): Remote<Methods> {
-  warnInTab(lyre, 'use()', options, { peer: true, ...ALL_OPTIONS })
+  refuseUnknownOptions('use()', options, { peer: true, ...ALL_OPTIONS })
   checkPeerOption(options, service)
   // Forward only the known options, because the node on the server would warn of the unknown ones
   // again.
@@ -93,7 +94,7 @@ export function all<Methods extends object>(
   service: AnyService<Methods>,
   options: AllOptions = {},
 ): RemoteOfAll<Methods> {
-  warnInTab(lyre, 'all()', options, ALL_OPTIONS)
+  refuseUnknownOptions('all()', options, ALL_OPTIONS)
   const { timeoutMs, findMs, signal } = options
   return callsOfTab(lyre).remote(
     service,
@@ -114,7 +115,7 @@ export function serve<Methods extends object, Called extends object = Methods>(
   options: ServeOptions = {},
 ): Serving {
   if (lyre.isReadOnly) throw new UsageError(READ_ONLY)
-  warnInTab(lyre, 'serve()', options, { onError: true })
+  refuseUnknownOptions('serve()', options, { onError: true })
   const { onError } = copyOptions(options, { onError: true })
   return callsOfTab(lyre).serve({ service, handlers, onError, contexts })
 }

@@ -2,7 +2,7 @@
 
 import { isIPv6 } from 'node:net'
 import { copyOptions } from '../../src/base/copy-options.ts'
-import { refuseUnknownOptions, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import { rootOf } from './http/addresses.ts'
 
@@ -115,15 +115,12 @@ const { inTheClear, projectName, room, peersMax, readOnly, ...RUN_RULES } = RULE
 
 /** @throws UsageError if an option is unknown or wrong. */
 export function checkOptions(call: 'serveWeb()' | 'serveRun()', options: WebOptions): void {
-  // Programs that pass a port in place of the options have to go on working.
-  if (typeof options === 'number') warnOfUnknownOptions<WebOptions>(undefined, call, options, RULES)
-  else refuseUnknownOptions(call, options, RULES)
+  refuseUnknownOptions(call, options, RULES)
   for (const [name, value] of Object.entries(copyOptions(options, RULES))) {
     const [what, isRight] = RULES[name as keyof WebOptions]
     if (value !== undefined && !isRight(value)) throw new UsageError(`${name} has to be ${what}`)
   }
-  if (call === 'serveRun()')
-    warnOfUnknownOptions<object>(undefined, call, { ...options }, RUN_RULES)
+  if (call === 'serveRun()') refuseUnknownOptions<object>(call, { ...options }, RUN_RULES)
   if (options.certKey !== undefined && options.cert === undefined)
     throw new UsageError('certKey (--cert-key) needs cert (--cert)')
 }

@@ -4,6 +4,7 @@
 
 import { andMore } from '../../../protocol/base/short-lists.ts'
 import { type Evidence, type Finding, findingsOf, worstFirst } from '../../../src/index.ts'
+import type { Detour } from './detours.ts'
 import type { Facts, Firewall } from './machine-facts.ts'
 import { allowOn, type Ports, remedyOn } from './platform-remedies.ts'
 
@@ -36,6 +37,7 @@ export interface Examined {
   readonly node: Evidence | undefined
   readonly failures: readonly StartFailure[]
   readonly facts: Facts
+  readonly detours?: readonly Detour[]
   /** The createLyre() call that uses the key, as source text. Undefined in an open network. */
   readonly sealing?: string | undefined
   readonly beaconPort: number
@@ -81,7 +83,7 @@ export function examine(examined: Examined): Diagnosis[] {
 
   const diagnoses: Diagnosis[] = [
     ...examined.failures.map((failure) => ofFailure(failure, examined)),
-    ...found,
+    ...found.map((finding) => withTunnel(finding, examined)),
     ...ofKey(examined),
     ...ofFirewalls(examined, found),
     ...ofSurroundings(examined, found),
@@ -95,6 +97,17 @@ export function examine(examined: Examined): Diagnosis[] {
     ...one,
     remedy: remedyOn(platform, one),
   }))
+}
+
+/** If a tunnel explains why nodes cannot be reached, their firewalls are not to blame. */
+function withTunnel(finding: Finding, { detours: [detour] = [] }: Examined): Diagnosis {
+  if (finding.code !== 'peer-unreachable' || detour === undefined) return finding
+  const { address, own, tunnel } = detour
+  return {
+    ...finding,
+    why: `${address} is on the subnet of ${own}, but this machine sends to it through ${tunnel}, so a VPN or another tunnel has taken that subnet`,
+    remedy: `allow access to the local network in the settings of the VPN, or turn ${tunnel} off. With Tailscale, run sudo tailscale set --accept-routes=false`,
+  }
 }
 
 function portsOf(examined: Examined): Ports {

@@ -28,6 +28,7 @@ import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { styled } from '../../terminal/control-characters.ts'
 import { fill } from '../../terminal/table.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
+import { findDetours } from './detours.ts'
 import { type Diagnosis, type Examined, examine, type StartFailure } from './diagnosis.ts'
 import { withIdentity } from './identity.ts'
 import {
@@ -98,6 +99,7 @@ export function doctor(
         failures,
         sealing,
         facts: await facts,
+        detours: await findDetours(machine, node),
         ...ports,
         ...timing,
       }

@@ -1,6 +1,5 @@
 // What a run notices about its programs that fails nothing: warnings, a hint, and real randomness.
 
-import { isOptionWarning } from '../../../src/base/unknown-options.ts'
 import type { WarningEvent } from '../../../src/node/reporting/warning-event.ts'
 import { isUsageWarning } from '../../../src/node/usage-warnings/usage-warnings.ts'
 import type { ScenarioOutput } from '../plan-and-result-types.ts'
@@ -9,11 +8,11 @@ import { userSite } from '../stack-traces.ts'
 
 /** The warning of a run for that of a node, because a sweep hides what programs print. */
 export function describeMistake({ code, text }: WarningEvent): string | undefined {
-  // A node without a listener prints it in this form, and the run must not have it twice.
-  if (code === 'option-unknown') return `lyre: ${text}`
   // The error of a feed's handler is named by its line, and unsent work is the result of a fault.
   if (code === 'entry-failed' || code === 'work-unsent') return undefined
-  return isUsageWarning({ code }) || code === 'value-unwanted' ? text : undefined
+  return isUsageWarning({ code }) || code === 'value-unwanted' || code === 'option-unknown'
+    ? text
+    : undefined
 }
 
 export class RunNotes {
@@ -40,8 +39,6 @@ export class RunNotes {
 
   noteOutput(output: ScenarioOutput): void {
     const { text } = output
-    // A function without a node can only print its warning.
-    if (isOptionWarning(text)) this.warn(text.trimEnd())
     if (/\n\s+at /.test(text)) this.printed = output
   }
 

@@ -2,7 +2,7 @@
 
 import { bytesOf, isMissing } from '../../../src/base/disk-helpers.ts'
 import { UsageError } from '../../../src/errors.ts'
-import { checkPath, isText, warnOfIgnored } from '../../../src/host/disk/argument-checks.ts'
+import { checkPath, isText, refuseUnsupported } from '../../../src/host/disk/argument-checks.ts'
 import { textOf } from '../../../src/host/disk/blocking-calls.ts'
 import type { DiskData, DiskEncoding } from '../../../src/host/host.ts'
 import { FileEntry, FolderEntry, filesIn } from './inodes.ts'
@@ -85,7 +85,7 @@ export class SimulatedDisk {
   readFile(path: string): Uint8Array | undefined
   readFile(path: string, encoding: DiskEncoding): string | undefined
   readFile(path: string, encoding?: DiskEncoding): Uint8Array | string | undefined {
-    warnOfIgnored('readFile()', encoding)
+    refuseUnsupported('readFile()', encoding)
     const content = this.#file(path)?.content
     return isText(encoding) ? content && textOf(content) : content?.slice()
   }

@@ -1,6 +1,6 @@
 // Checks the arguments of a disk, so that the real and the simulated one refuse the same.
 
-import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { DiskEncoding, DiskFlags } from '../host.ts'
 
@@ -77,11 +77,8 @@ const OPTIONS = {
   'rmdir()': { fixed: { recursive: false, maxRetries: 0 } },
 } satisfies Record<string, KnownOptions>
 
-/**
- * Warns of misspelt options and unsupported node:fs options. It prints to the console, because a
- * disk belongs to no single node.
- */
-export function warnOfIgnored(call: keyof typeof OPTIONS, given: unknown): void {
+/** @throws UsageError for a misspelt option, or one of node:fs that the disk does not obey. */
+export function refuseUnsupported(call: keyof typeof OPTIONS, given: unknown): void {
   // Ignore a number: it is either a file mode, or the index that `paths.map(disk.stat)` passes.
   if (given === undefined || given === null || typeof given === 'number') return
   const { obeyed = [], fixed = {} }: KnownOptions = OPTIONS[call]
@@ -93,10 +90,5 @@ export function warnOfIgnored(call: keyof typeof OPTIONS, given: unknown): void 
       ? Object.fromEntries(Object.entries(options).filter(isIgnored))
       : options
   const names = [...obeyed, ...Object.entries(fixed).map(([key, value]) => `${key}: ${value}`)]
-  warnOfUnknownOptions(
-    undefined,
-    call,
-    ignored,
-    Object.fromEntries(names.map((name) => [name, true])),
-  )
+  refuseUnknownOptions(call, ignored, Object.fromEntries(names.map((name) => [name, true])))
 }

@@ -12,8 +12,8 @@ import {
   checkMode,
   checkPath,
   isText,
+  refuseUnsupported,
   secondsOf,
-  warnOfIgnored,
 } from './argument-checks.ts'
 import { type FileCalls, type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { OpenFile, writeWhole } from './open-file.ts'
@@ -27,14 +27,14 @@ const MANY = 64
 export function createDisk(fs: FileSystem): Disk {
   const { request } = fs
   const open: Disk['open'] = async (path, flags = 'r', options = {}) => {
-    warnOfIgnored('open()', withoutFlag(options, flags))
+    refuseUnsupported('open()', withoutFlag(options, flags))
     return new OpenFile(fs, path, await descriptorOf(fs, path, flags, options))
   }
 
   const readFile = (path: string, encoding: DiskEncoding) => {
     // Warn of ignored options such as the flag `a+`, with which node:fs would create a missing
     // file.
-    warnOfIgnored('readFile()', encoding)
+    refuseUnsupported('readFile()', encoding)
     return closeAfter(open(path), (file) => file.readFile(encoding))
   }
 
@@ -65,17 +65,17 @@ export function createDisk(fs: FileSystem): Disk {
     lstat: atPath(fs, 'lstat'),
     async readdir(path, options?: unknown) {
       if (typeof options === 'object') throw new UsageError('readdir() has no options: use lstat()')
-      warnOfIgnored('readdir()', options)
+      refuseUnsupported('readdir()', options)
       return (await request('readdir', checkPath(path))).sort()
     },
     async mkdir(path, options = {}) {
-      warnOfIgnored('mkdir()', options)
+      refuseUnsupported('mkdir()', options)
       const { recursive, mode = 0o777 } = typeof options === 'object' ? options : { mode: options }
       if (isOn(recursive)) await makeFolders(fs, checkPath(path), checkMode(mode))
       else await request('mkdir', checkPath(path), checkMode(mode))
     },
     async rm(path, options = {}) {
-      warnOfIgnored('rm()', options)
+      refuseUnsupported('rm()', options)
       await remove(fs, checkPath(path), options)
     },
     unlink: async (path) => await request('unlink', checkPath(path)),
@@ -109,7 +109,7 @@ function writer(
   return async (path, data, given) => {
     const bytes = bytesOf(data)
     isText(given)
-    warnOfIgnored(call, given)
+    refuseUnsupported(call, given)
     const options = typeof given === 'string' ? {} : (given ?? {})
 
     const file = await descriptorOf(fs, path, options.flag ?? flags, options)
@@ -185,7 +185,7 @@ function atPath<Name extends 'stat' | 'lstat' | 'rmdir' | 'readlink' | 'realpath
   name: Name,
 ): (path: string) => Promise<ReturnType<FileCalls[Name]>> {
   return async (path, options?: unknown) => {
-    warnOfIgnored(`${name}()`, options)
+    refuseUnsupported(`${name}()`, options)
     return await fs.request(name, ...([checkPath(path)] as Parameters<FileCalls[Name]>))
   }
 }

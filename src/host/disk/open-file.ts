@@ -6,7 +6,7 @@ import { SerialQueue } from '../../base/serial-queue.ts'
 import { noteWork } from '../../base/work-observer.ts'
 import { UsageError } from '../../errors.ts'
 import type { DiskData, DiskEncoding, DiskFile, DiskStats, DiskWriteOptions } from '../host.ts'
-import { checkCount, checkMode, isText, warnOfIgnored } from './argument-checks.ts'
+import { checkCount, checkMode, isText, refuseUnsupported } from './argument-checks.ts'
 import { checkWritten, extended, textOf } from './blocking-calls.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 
@@ -73,7 +73,7 @@ export class OpenFile implements DiskFile {
   readFile(encoding: DiskEncoding): Promise<string>
   async readFile(encoding?: DiskEncoding): Promise<Uint8Array | string> {
     const wantsText = isText(encoding)
-    warnOfIgnored('readFile()', encoding)
+    refuseUnsupported('readFile()', encoding)
     return await this.#enqueue(async (file) => {
       // One more byte shows whether the file ends there: it may grow, and files in /proc have no
       // size.
@@ -93,7 +93,7 @@ export class OpenFile implements DiskFile {
 
   async #writeFile(data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void> {
     isText(options)
-    warnOfIgnored('an open file', options)
+    refuseUnsupported('an open file', options)
     const written = this.#write(data)
     // Queue the sync now, so that it runs before a close() that the program calls without awaiting
     // this write.
@@ -122,7 +122,7 @@ export class OpenFile implements DiskFile {
   }
 
   stat(options?: unknown): Promise<DiskStats> {
-    warnOfIgnored('stat()', options)
+    refuseUnsupported('stat()', options)
     return this.#enqueue((file) => this.#fs.request('fstat', file))
   }
 

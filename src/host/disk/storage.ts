@@ -1,6 +1,6 @@
 // Small files that outlive the process: the synchronous view of a disk.
 
-import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Folder, Storage } from '../host.ts'
 import { exists, pathIn, readText, statOf } from './blocking-calls.ts'
@@ -53,7 +53,7 @@ function folderOf(fs: FileSystem, given: string, mode: number | undefined): Fold
         return status?.isFile() ? status.mtimeMs : undefined
       }),
     write: (name, text, options = {}) => {
-      warnOfUnknownOptions(undefined, 'write()', options, {
+      refuseUnknownOptions('write()', options, {
         isSecret: true,
         isPublic: true,
         like: true,

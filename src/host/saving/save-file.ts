@@ -4,7 +4,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { checkInteger, shown } from '../../base/argument-checks.ts'
 import { bytesOf, codeOf } from '../../base/disk-helpers.ts'
 import { hideSecrets } from '../../base/secret-redaction.ts'
-import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk, DiskData, DiskEncoding } from '../host.ts'
 import { awaitSteps, follow } from './atomic-replace.ts'
@@ -42,7 +42,7 @@ export function saveFile(
 ): Promise<void> {
   const save = async () => {
     checkPlace('saveFile', disk, path)
-    warnOfUnknownOptions(undefined, 'saveFile()', options, { mode: true })
+    refuseUnknownOptions('saveFile()', options, { mode: true })
     const mode = checkInteger('mode', options?.mode ?? 0o666, { min: 0, max: 0o7777 })
     let count = 0
     const draw = randomNameOf.get(disk) ?? (() => (count++).toString(16).padStart(12, '0'))

@@ -12,8 +12,8 @@ import {
   checkObject,
   isOn,
   type Lyre,
+  refuseUnknownOptions,
   UsageError,
-  warnOfUnknownOptions,
 } from '../kit.ts'
 import { YjsSession } from './yjs-session.ts'
 
@@ -72,7 +72,7 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
   /** Use shareYjs(). */
   constructor(lyre: Lyre, name: string, doc: Doc, options: ShareYjsOptions) {
     super()
-    warnOfUnknownOptions(lyre, 'shareYjs()', options, { awareness: true, connect: true })
+    refuseUnknownOptions('shareYjs()', options, { awareness: true, connect: true })
     const { awareness, connect = true } = options
     this.#lyre = lyre
     this.roomname = name

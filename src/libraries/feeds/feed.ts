@@ -21,12 +21,12 @@ import {
   noteWork,
   onAbort,
   ResettableTimer,
+  refuseUnknownOptions,
   type StandardSchema,
   UsageError,
   usageWarningsOf,
   Waiters,
   warnOfDates,
-  warnOfUnknownOptions,
 } from '../kit.ts'
 import { BacklogWatch } from './backlog-watch.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
@@ -206,7 +206,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
 
   async read(handler: (entry: FeedEntry) => unknown, options: ReadOptions = {}): Promise<void> {
     if (typeof handler !== 'function') throw new UsageError('read() takes a function')
-    const settings = readSettingsOf(this.#context.scope.lyre, options)
+    const settings = readSettingsOf(options)
     const { signal } = settings
     if (signal?.aborted) return
     this.#checkOpen(this.#isStopping)
@@ -279,14 +279,14 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   async delivered(id: string, options: FeedWaitOptions = {}): Promise<void> {
     checkObject('options', options)
     this.#checkOpen()
-    warnOfUnknownOptions(this.#context.scope.lyre, 'delivered()', options, WAIT_OPTIONS)
+    refuseUnknownOptions('delivered()', options, WAIT_OPTIONS)
     await this.#deliveries.delivered(id, options)
   }
 
   async fetched(options: FeedWaitOptions = {}): Promise<void> {
     checkObject('options', options)
     this.#checkOpen()
-    warnOfUnknownOptions(this.#context.scope.lyre, 'fetched()', options, WAIT_OPTIONS)
+    refuseUnknownOptions('fetched()', options, WAIT_OPTIONS)
     await this.#fetches.fetched(
       options,
       this.#lastAppend.catch(() => {}),

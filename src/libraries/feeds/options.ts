@@ -20,7 +20,6 @@ import {
   shown,
   UsageError,
   validatorsOf,
-  warnOfUnknownOptions,
 } from '../kit.ts'
 import type { GivenLimits } from './store/types.ts'
 import type { AppendOptions, FeedOptions, ReadOptions } from './types.ts'
@@ -125,7 +124,7 @@ export function tailOptions(count: number): object {
 }
 
 /** @throws UsageError if an option of read() is wrong. */
-export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
+export function readSettingsOf(options: ReadOptions): ReadSettings {
   const names = {
     signal: true,
     from: true,
@@ -134,7 +133,7 @@ export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
     orderWaitMs: true,
     idleMs: true,
   } as const
-  warnOfUnknownOptions(lyre, 'read()', options, names)
+  refuseUnknownOptions('read()', options, names)
 
   const { from, peek = false, revoked = 'skip', orderWaitMs, idleMs } = options
   checkType('peek', peek, 'boolean')

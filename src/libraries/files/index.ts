@@ -20,7 +20,6 @@ import {
   listsOf,
   refuseUnknownOptions,
   UsageError,
-  warnOfUnknownOptions,
 } from '../kit.ts'
 import { runDeploy } from '../updates/deploy/deploy.ts'
 import { withFolderName } from '../updates/deploy/folder-name.ts'
@@ -108,7 +107,7 @@ export async function publish(
   if (typeof Object(paths)[Symbol.iterator] !== 'function' || typeof paths === 'string') {
     throw new UsageError("publish() takes a list of paths, such as ['photos']")
   }
-  warnOfUnknownOptions(lyre, 'publish()', options, PUBLISH_OPTIONS)
+  refuseUnknownOptions('publish()', options, PUBLISH_OPTIONS)
   const share = new Share(storeOf(lyre), lyre, {
     ...copyOptions(options, PUBLISH_OPTIONS),
     group: typeof group === 'string' ? group : filesOf(lyre).groupWith(group),

@@ -25,11 +25,11 @@ import {
   copyOptions,
   isOn,
   type OptionNames,
+  refuseUnknownOptions,
   Scope,
   shown,
   TimeoutError,
   UsageError,
-  warnOfUnknownOptions,
 } from '../kit.ts'
 import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
@@ -239,7 +239,7 @@ export class Offer {
   async list(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<Manifest['files']> {
-    warnOfUnknownOptions(this.#hub.lyre, 'list()', options, { signal: true })
+    refuseUnknownOptions('list()', options, { signal: true })
     return (await this.#list(options.signal)).files
   }
 
@@ -255,7 +255,7 @@ export class Offer {
     name: string,
     options: ReadFileOptions = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    warnOfUnknownOptions(this.#hub.lyre, 'read()', options, { signal: true, start: true })
+    refuseUnknownOptions('read()', options, { signal: true, start: true })
     const { signal, start = 0 } = options
     checkSignal(signal)?.throwIfAborted()
     checkInteger('start', start, { min: 0 })
@@ -298,7 +298,7 @@ export class Offer {
    *   version; the signal's reason; TimeoutError if the node stops.
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
-    warnOfUnknownOptions(this.#hub.lyre, 'fetch()', options, FETCH_OPTIONS)
+    refuseUnknownOptions('fetch()', options, FETCH_OPTIONS)
     checkBytesMax(options.bytesMax)
     if (this.#hub.holding(this.#key, this.id)?.value.source) {
       throw new UsageError(`this node publishes ${this.name} itself, so it cannot fetch it`)

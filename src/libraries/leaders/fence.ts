@@ -12,10 +12,10 @@ import {
   type Lyre,
   LyreError,
   perNode,
+  refuseUnknownOptions,
   Scope,
   shown,
   UsageError,
-  warnOfUnknownOptions,
 } from '../kit.ts'
 import { FenceStore } from './fence-store.ts'
 import { memberTableOf } from './member-table.ts'
@@ -51,7 +51,7 @@ export async function fence(
   checkNode(lyre, 'fence()')
   checkObject('options', options)
   checkRole(role)
-  warnOfUnknownOptions(lyre, 'fence()', options, { ifUnsaved: true })
+  refuseUnknownOptions('fence()', options, { ifUnsaved: true })
   const { ifUnsaved = 'throw' } = options
   if (ifUnsaved !== 'throw' && ifUnsaved !== 'warn') {
     throw new UsageError(`ifUnsaved is 'throw' or 'warn', not ${String(ifUnsaved)}`)

@@ -7,7 +7,7 @@ import {
   VOTERS_MAX,
 } from '../../../protocol/leaders/leaders.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { checkInteger, checkSignal, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { checkInteger, checkSignal, type Lyre, refuseUnknownOptions, UsageError } from '../kit.ts'
 import { intendedVoterOf } from './eligibility.ts'
 import type { LeaderOptions } from './types.ts'
 
@@ -29,7 +29,7 @@ export function configOf(
   call: string,
   options: LeaderOptions | undefined,
 ): ElectionConfig {
-  warnOfUnknownOptions(lyre, call, options, { voters: true, leaseMs: true, signal: true })
+  refuseUnknownOptions(call, options ?? {}, { voters: true, leaseMs: true, signal: true })
   const { voters, leaseMs = DEFAULT_LEASE_MS, signal } = options ?? {}
   checkInteger('leaseMs', leaseMs, LEASE_MS)
   checkSignal(signal)

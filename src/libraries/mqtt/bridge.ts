@@ -9,9 +9,9 @@ import {
   copyOptions,
   type Lyre,
   NetworkError,
+  refuseUnknownOptions,
   Scope,
   UsageError,
-  warnOfUnknownOptions,
   withSite,
 } from '../kit.ts'
 import { type ActiveBridgeHandlers, checkSiteStatus, runAsActive } from './active-bridge.ts'
@@ -50,7 +50,7 @@ import type { MqttBridge, MqttBridgeOptions, MqttBridgeState } from './types.ts'
 export async function bridgeMqtt(lyre: Lyre, options: MqttBridgeOptions): Promise<MqttBridge> {
   checkNode(lyre, 'bridgeMqtt()')
   const callSite = captureSite()
-  warnOfUnknownOptions(lyre, 'bridgeMqtt()', options, BRIDGE_OPTIONS)
+  refuseUnknownOptions('bridgeMqtt()', options, BRIDGE_OPTIONS)
   const broker = checkBroker(options)
   const settings = checkBridgeSettings(options)
   if (lyre.state === 'starting') await lyre.start()

@@ -11,9 +11,9 @@ import {
   type Lyre,
   NetworkError,
   onAbort,
+  refuseUnknownOptions,
   Scope,
   UsageError,
-  warnOfUnknownOptions,
 } from '../kit.ts'
 import { loadConnect } from './client.ts'
 import { openConnection, readStored } from './connection.ts'
@@ -37,7 +37,7 @@ export async function forgetMqttNode(
   options: MqttBrokerOptions,
 ): Promise<number> {
   checkNode(lyre, 'forgetMqttNode()')
-  warnOfUnknownOptions(lyre, 'forgetMqttNode()', options, BROKER_OPTIONS)
+  refuseUnknownOptions('forgetMqttNode()', options, BROKER_OPTIONS)
   const broker = checkBroker(options)
   const prefix = checkDiscoveryPrefix(options)
   if (typeof name !== 'string' || name === '' || !fits(name, TEXT_BYTES_MAX)) {

@@ -12,11 +12,11 @@ import {
   type List,
   type Lyre,
   listsOf,
+  refuseUnknownOptions,
   Scope,
   type Subscription,
   subscription,
   UsageError,
-  warnOfUnknownOptions,
 } from '../kit.ts'
 import type { Server } from './announcements.ts'
 import { type Answer, AnswerFiller } from './answer.ts'
@@ -93,7 +93,7 @@ export function use<Methods extends object>(
   checkNode(lyre, 'use()')
   checkObject('options', options)
   const hub = callerHubOf(lyre)
-  warnOfUnknownOptions(lyre, 'use()', options, USE_OPTIONS)
+  refuseUnknownOptions('use()', options, USE_OPTIONS)
   const { peer, timeoutMs, findMs, signal } = options
   const uuid = typeof peer === 'object' ? peer?.uuid : undefined
   const name = typeof peer === 'string' ? peer : undefined
@@ -145,7 +145,7 @@ export function all<Methods extends object>(
   checkNode(lyre, 'all()')
   checkObject('options', options)
   const hub = callerHubOf(lyre)
-  warnOfUnknownOptions(lyre, 'all()', options, ALL_OPTIONS)
+  refuseUnknownOptions('all()', options, ALL_OPTIONS)
   const isPatient = options.findMs === undefined
 
   const remote = createRemote(

@@ -4,7 +4,7 @@
  */
 
 import { createAsyncStore } from '../../host/system/async-store.ts'
-import { copyOptions, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { copyOptions, type Lyre, refuseUnknownOptions, UsageError } from '../kit.ts'
 import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
 import { type Implementation, type Serving, startServing } from './serve.ts'
 import type { ServiceDefinition } from './service.ts'
@@ -66,7 +66,7 @@ export function serve<Methods extends object, Called extends object = Methods>(
   handlers: Implementation<Methods>,
   options: ServeOptions = {},
 ): Serving {
-  warnOfUnknownOptions(lyre, 'serve()', options, { onError: true })
+  refuseUnknownOptions('serve()', options, { onError: true })
   const { onError } = copyOptions(options, { onError: true })
   return startServing(lyre, { service, handlers, onError, contexts })
 }

@@ -9,7 +9,7 @@ import {
   type Lyre,
   noteOffer,
   UsageError,
-  warnOfUnknownOptions,
+  warnOfUnservedMethods,
 } from '../kit.ts'
 import { hubOf } from './call-hub.ts'
 import { describeMethods } from './description.ts'
@@ -61,11 +61,7 @@ export function startServing(lyre: Lyre, served: ServedService): Serving {
     (method) => optionsOf(service, method).oneAtATime,
   )
   const methods = methodsOf(served)
-  if (methods?.length) {
-    // Warn of options for unknown methods, because those of a misspelt method would have no effect.
-    const names = Object.fromEntries(methods.map((method) => [method, true]))
-    warnOfUnknownOptions(lyre, `the service ${name}`, service.methods, names)
-  }
+  if (methods?.length) warnOfUnservedMethods(lyre, name, Object.keys(service.methods), methods)
   hub.serve({ name, methods }, new Set(single))
   services.set(name, served)
   noteOffer('service', name)

@@ -7,12 +7,12 @@ import {
   formatIssues,
   isOn,
   isPromise,
+  refuseUnknownOptions,
   type SchemaResult,
   type StandardSchema,
   type Stripped,
   shown,
   UsageError,
-  warnOfUnknownOptions,
   withoutStripped,
 } from '../kit.ts'
 import { CallError } from './errors.ts'
@@ -89,7 +89,7 @@ function define<Methods extends object, Served extends object>(
   }
   const entries = entriesOf(methods)
   for (const [method, options] of entries) {
-    warnOfUnknownOptions(undefined, `the method ${name}.${method}`, options, known)
+    refuseUnknownOptions(`the method ${name}.${method}`, options ?? {}, known)
   }
   return { name, methods: Object.fromEntries(entries) as ServiceDefinition<Methods>['methods'] }
 }

@@ -5,7 +5,7 @@ import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import { captureSite } from '../../base/call-site.ts'
 import { noteDroppedShout } from '../../base/failure-observer.ts'
-import { sanitize } from '../../base/wording.ts'
+import { warn } from '../../base/warn.ts'
 import type { Lyre } from '../lyre.ts'
 import { listen } from '../reporting/library-listeners.ts'
 import { Problems } from '../reporting/problems.ts'
@@ -62,13 +62,5 @@ export class DroppedShouts {
 
 /** The author of a program should see the loss without asking for the status. */
 function printingUnheard(lyre: Lyre): WarningNode {
-  return {
-    clock: lyre.clock,
-    emit(type, warning) {
-      const isHeard = lyre.emit(type, warning)
-      // biome-ignore lint/style/noRestrictedGlobals: a program may listen to no warning.
-      if (!isHeard) console.warn(`lyre: ${sanitize(warning.text)}`)
-      return isHeard
-    },
-  }
+  return { clock: lyre.clock, emit: (_, warning) => warn(lyre, warning) }
 }

@@ -6,7 +6,7 @@ import { isUuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Content } from '../../base/message-content.ts'
 import { peerNamed } from '../../base/peer-names.ts'
-import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import type { SendQueues } from './slow-peers.ts'
 
 const SEND_OPTIONS = { signal: true }
@@ -71,7 +71,7 @@ export class Channel extends EventEmitter<ChannelEvents> {
     content: Content,
     options: { readonly signal?: Withdrawal | undefined } = {},
   ): number {
-    warnOfUnknownOptions(undefined, 'send()', options, SEND_OPTIONS)
+    refuseUnknownOptions('send()', options, SEND_OPTIONS)
     const target = typeof peer === 'string' ? peer : peer?.uuid
     const count = this.#node.send(target, content, options.signal)
     if (count > 0 || isUuid(target)) return count

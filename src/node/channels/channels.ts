@@ -117,7 +117,10 @@ export class Channels {
       },
       shout: (content) => {
         const frames = this.#node.frames(content)
-        const count = this.#book.members(name).length
+        // A program may shout before any peer has answered its `open`. They get that first.
+        const count =
+          this.#book.members(name).length ||
+          (library === undefined ? this.#node.members(group).length : 0)
         if (count === 0) return 0
         return Math.min(count, this.#node.send(undefined, group, frames, optionsOf(content)))
       },

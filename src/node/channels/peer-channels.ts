@@ -3,13 +3,8 @@
 import { channelOfGroup } from '../../../protocol/channels/channels.ts'
 import { internalsOf } from '../../base/internals.ts'
 
-/** The node internals that peerChannelsOf() needs. */
-export interface WithPeerGroups {
-  readonly harmony: { peerGroups(): string[] }
-}
-
 /** The names of the channels that some peer has open. */
 export function peerChannelsOf(node: object): string[] {
-  const groups = internalsOf<WithPeerGroups>(node)?.harmony.peerGroups() ?? []
+  const groups = internalsOf(node)?.harmony.peerGroups() ?? []
   return groups.flatMap((group) => channelOfGroup(group) ?? [])
 }

@@ -1,17 +1,11 @@
 // Lets a library ask the peer machine for its turn on a busy link, and wait for it.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import type { Waiters } from '../../base/waiters.ts'
+import type { NodeAssembly } from '../../base/internals.ts'
 import type { SendQueues } from './slow-peers.ts'
 
-interface QueueingNode {
-  readonly harmony: Harmony
-  readonly waiters: Waiters
-}
-
 /** @param sender the name of the library's channel. */
-export function createSendQueues({ harmony, waiters }: QueueingNode, sender: string): SendQueues {
+export function createSendQueues({ harmony, waiters }: NodeAssembly, sender: string): SendQueues {
   return {
     mustWait: (uuid) => harmony.mustWait(uuid, sender),
     isNearLimit: (uuid) => harmony.isNearLimit(uuid),

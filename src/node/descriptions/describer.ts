@@ -8,22 +8,11 @@ import {
   type DescriptionPart,
   encodeDescription,
 } from '../../../protocol/descriptions/descriptions.ts'
-import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { internalsOf, type NodeAssembly } from '../../base/internals.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import { ResettableTimer } from '../../base/resettable-timer.ts'
-import type { Channels } from '../channels/channels.ts'
-import { type SendQueues, SlowPeers } from '../channels/slow-peers.ts'
+import { SlowPeers } from '../channels/slow-peers.ts'
 import type { LyreEvent } from '../reporting/events.ts'
-
-/** The node internals that a describer needs. */
-export interface WithDescriber {
-  describer: Describer | undefined
-  readonly harmony: Pick<Harmony, 'peers' | 'isLyre'>
-  readonly settings: { readonly limits: { readonly messageBytesMax: number } }
-  openChannels(): Channels
-  sendQueuesOf(sender: string): SendQueues
-}
 
 interface DescribedNode {
   readonly clock: NodeClock
@@ -38,7 +27,7 @@ const SOURCES_MAX = 4_096
 
 /** Undefined for an object that is no node, such as a mock. */
 export function describerOf(lyre: DescribedNode): Describer | undefined {
-  const node = internalsOf<WithDescriber>(lyre)
+  const node = internalsOf(lyre)
   if (node !== undefined) node.describer ??= new Describer(lyre, node)
   return node?.describer
 }
@@ -46,7 +35,7 @@ export function describerOf(lyre: DescribedNode): Describer | undefined {
 /** Knows the validators of one node, and converts them when the first peer asks. */
 export class Describer {
   readonly #clock: NodeClock
-  readonly #node: WithDescriber
+  readonly #node: NodeAssembly
   readonly #sources = new Map<string, () => DescriptionPart>()
   /** Each asker, with the last message that it got. */
   readonly #askers = new Map<Uuid, Uint8Array | undefined>()
@@ -55,7 +44,7 @@ export class Describer {
   #message: Uint8Array | undefined
   #updatedAt = Number.NEGATIVE_INFINITY
 
-  constructor(lyre: DescribedNode, node: WithDescriber) {
+  constructor(lyre: DescribedNode, node: NodeAssembly) {
     this.#clock = lyre.clock
     this.#node = node
     this.#slowPeers = new SlowPeers(node.sendQueuesOf(DESCRIPTIONS_CHANNEL), (uuid) =>

@@ -11,7 +11,7 @@ import { decodeDescription } from '../../../protocol/descriptions/reading.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { checkNode } from '../../base/argument-checks.ts'
 import { type Closable, closable } from '../../base/closable.ts'
-import { requireInternals } from '../../base/internals.ts'
+import { type NodeAssembly, requireInternals } from '../../base/internals.ts'
 import { UsageError } from '../../errors.ts'
 import type { Channel, ChannelMessage } from '../channels/channel.ts'
 
@@ -19,13 +19,6 @@ import type { Channel, ChannelMessage } from '../channels/channel.ts'
 export interface DescriptionWatch extends Closable {
   /** Undefined if the peer is gone, has not answered yet, or describes nothing. */
   get(uuid: Uuid): Description | undefined
-}
-
-/** The node internals that watchDescriptions() needs. */
-export interface WithDescriptions {
-  descriptions: PeerDescriptions | undefined
-  readonly harmony: { count(reason: string): void }
-  readonly host: { surface(error: unknown): void }
 }
 
 /**
@@ -41,19 +34,19 @@ export function watchDescriptions(
   if (typeof onChange !== 'function') {
     throw new UsageError('watchDescriptions() takes the node and a function')
   }
-  const node = requireInternals<WithDescriptions>(lyre)
+  const node = requireInternals(lyre)
   node.descriptions ??= new PeerDescriptions(node, lyre.channel(DESCRIPTIONS_CHANNEL))
   return node.descriptions.watch(onChange)
 }
 
 /** The descriptions that all watches of one node share. */
 export class PeerDescriptions {
-  readonly #node: WithDescriptions
+  readonly #node: NodeAssembly
   readonly #channel: Channel
   readonly #known = new Map<Uuid, Description>()
   readonly #listeners = new Map<DescriptionWatch, (peer: Peer) => void>()
 
-  constructor(node: WithDescriptions, channel: Channel) {
+  constructor(node: NodeAssembly, channel: Channel) {
     this.#node = node
     this.#channel = channel
     channel.on('message', (message) => this.#read(message))

@@ -23,14 +23,9 @@ export interface DeviceNode {
   notify(): void
 }
 
-/** The internal interface of a node that deviceNodeOf() uses. */
-export interface WithDevice {
-  readonly device: DeviceNode | undefined
-}
-
 /** Undefined unless this is a node with a device key. */
 export function deviceNodeOf(lyre: PublicNode): DeviceNode | undefined {
-  return internalsOf<WithDevice>(lyre)?.device
+  return internalsOf(lyre)?.device
 }
 
 export function createDeviceNode(lyre: PublicNode, context: DeviceContext): DeviceNode {

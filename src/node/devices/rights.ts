@@ -54,11 +54,6 @@ const QUIET_MS = 10_000
  */
 const LASTS_MS = { forbidden: 60_000, 'would-refuse': LOSS_MS }
 
-/** The internal interface of a node that `Rights.of()` uses. */
-export interface WithRights {
-  readonly rights: Rights
-}
-
 /** The rights in the network of one node. */
 export class Rights {
   /** Whether the node has a device key. */
@@ -71,7 +66,7 @@ export class Rights {
 
   /** An object that is no node, such as a mock, has all rights. */
   static of(node: WarningNode): Rights {
-    return internalsOf<WithRights>(node)?.rights ?? new Rights(node, undefined, () => {})
+    return internalsOf(node)?.rights ?? new Rights(node, undefined, () => {})
   }
 
   /** @param notify notifies a simulation that a promise may have been settled. */

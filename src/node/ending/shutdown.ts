@@ -4,7 +4,7 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import type { DeliveryWatch } from '../../../protocol/peers/last-deliveries.ts'
+import type { Owed } from '../../../protocol/peers/last-deliveries.ts'
 import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
 import type { Waiters } from '../../base/waiters.ts'
 import type { Clock, Timer } from '../../host/host.ts'
@@ -138,8 +138,8 @@ export class Shutdown {
     announcement?.set(now() + BRIEF_MS)
     await this.#askForeignPeersDuring(this.#endWork(deadlines))
     await this.#askForeignPeersDuring(this.#handOver(deadlines.brief()))
-    const watch = await this.#awaitConfirmations(deadlines)
-    if (deadlines.allowsTime) this.unsentWarning.handleUnconfirmed(watch.awaited(), watch.exited)
+    const { late, exited } = await this.#awaitConfirmations(deadlines)
+    if (deadlines.allowsTime) this.unsentWarning.handleUnconfirmed(late, exited)
     await this.#deliverLog(deadlines.forLog())
     await this.#sayGoodbyeAndClose(ending, deadlines)
     announcement?.set(NEVER)
@@ -161,8 +161,8 @@ export class Shutdown {
    */
   async flush(signal: AbortSignal): Promise<boolean> {
     const deadlines = new StopDeadlines({ lingerMs: undefined, signal }, true, this.#node.now)
-    const watch = await this.#awaitConfirmations(deadlines)
-    return ![...watch.awaited(), ...watch.exited].some(({ messageCount }) => messageCount > 0)
+    const { late, exited } = await this.#awaitConfirmations(deadlines)
+    return ![...late, ...exited].some(({ messageCount }) => messageCount > 0)
   }
 
   /** The last stop() has ended, or had nothing to do. */
@@ -309,7 +309,7 @@ export class Shutdown {
    * A peer closes its connections soon after our goodbye, which would cut off what is still on its
    * way. So peers confirm it first (harmony.md 6.6 to 6.8).
    */
-  async #awaitConfirmations(deadlines: StopDeadlines): Promise<DeliveryWatch> {
+  async #awaitConfirmations(deadlines: StopDeadlines): Promise<Record<'late' | 'exited', Owed[]>> {
     const { lastDeliveries } = this.#node.harmony
     lastDeliveries.sendWaitingShouts()
     const watch = lastDeliveries.requestConfirmations({
@@ -320,11 +320,13 @@ export class Shutdown {
       watch.awaited().flatMap(({ name, isRecipient }) => (isRecipient ? name : []))
     const isNeeded = !isConfirmed()
     this.#node.run()
-    if (!isNeeded) return watch
+    if (!isNeeded) return { late: [], exited: [] }
 
     await this.#waitUntil(isConfirmed, deadlines.brief())
+    // A signal often ends several programs together, so those that exit right away do not count.
+    const expectedCount = this.unsentWarning.isSignalled ? watch.exited.length : 0
     await this.#waitLong(() => recipients().length === 0, deadlines.forRecipients(), recipients)
-    return watch
+    return { late: watch.awaited(), exited: watch.exited.slice(expectedCount) }
   }
 
   async #deliverLog(limits: DeliveryLimits): Promise<void> {

@@ -33,7 +33,9 @@ export class UnsentWarning {
   handleStop(unsent: readonly Unsent[]): void {
     const losses = lossesOf(unsent, this.isSignalled)
     if (losses.length === 0) return
-    const text = `the node stops without a confirmation, so ${listWork(losses)} may be lost: give stop() a longer lingerMs`
+    const text = losses.every(({ isAlone }) => isAlone)
+      ? `the node stops before it has met any peer, so ${listWork(losses)} reached nobody: await lyre.waitForPeers(1) first`
+      : `the node stops without a confirmation, so ${listWork(losses)} may be lost: give stop() a longer lingerMs`
     this.#usageWarnings.warn('work-unsent', text)
   }
 
@@ -41,9 +43,9 @@ export class UnsentWarning {
   handleUnconfirmed(late: readonly Owed[], exited: readonly Owed[]): void {
     this.handleStop(this.describe(late))
 
-    // A signal often ends several programs together. And a peer that is gone needs no live value.
+    // A peer that is gone needs no live value.
     const losses = this.describe(exited.map((owed) => ({ ...owed, hasValue: false })))
-    if (losses.length === 0 || this.isSignalled) return
+    if (losses.length === 0) return
     const text = `a peer has exited during the stop, so ${listWork(losses)} may be lost: use a feed for data that must arrive`
     this.#usageWarnings.warn('work-unsent', text)
   }

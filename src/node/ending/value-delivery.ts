@@ -3,10 +3,9 @@
 // Values that were sent are tracked sends, and shutdown.ts waits for those.
 
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
-import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { OwnValueRecord } from '../../../protocol/values/own-values.ts'
-import type { Channels } from '../channels/channels.ts'
+import type { NodeAssembly } from '../../base/internals.ts'
 import type {
   DeliveryLimits,
   Exit,
@@ -14,22 +13,16 @@ import type {
   StopParticipant,
   Unsent,
 } from '../lifecycle/stop-participant.ts'
-import { isOfProgram, VALUES_CHANNEL, type Values } from '../values/values.ts'
+import { isOfProgram, VALUES_CHANNEL } from '../values/values.ts'
 import { type DeliveringNode, meetChannel } from './young-node-delivery.ts'
 
 const GROUP = groupOfChannel(VALUES_CHANNEL)
 
-interface SettingNode {
-  readonly harmony: Harmony
-  readonly channels: Channels | undefined
-  readonly values: Values | undefined
-}
-
 export class ValueDelivery implements StopParticipant {
   readonly #lyre: DeliveringNode
-  readonly #node: SettingNode
+  readonly #node: NodeAssembly
 
-  constructor(lyre: DeliveringNode, node: SettingNode) {
+  constructor(lyre: DeliveringNode, node: NodeAssembly) {
     this.#lyre = lyre
     this.#node = node
   }
@@ -52,6 +45,7 @@ export class ValueDelivery implements StopParticipant {
       const meeting = meetChannel(this.#lyre, VALUES_CHANNEL, limits)
       return meeting.then((met) => met && report(this.#undelivered(met)))
     }
+    report(this.#undelivered({ isComplete: true, missing: [] }))
     return undefined
   }
 
@@ -99,7 +93,8 @@ export class ValueDelivery implements StopParticipant {
 
     return this.#ownValues().flatMap((value) => {
       const peers = missing.filter((peer) => lacks(peer, value)).map(({ name }) => name)
-      return peers.length > 0 || isEarly ? this.#describe(value, peers) : []
+      if (peers.length > 0 || isEarly) return this.#describe(value, peers)
+      return this.#isKeptByNobody(value) ? { ...this.#describe(value), isAlone: true } : []
     })
   }
 

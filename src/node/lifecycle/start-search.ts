@@ -4,29 +4,12 @@
 
 import { STARTING_GROUP } from '../../../protocol/channels/channels.ts'
 import { onAbort } from '../../base/abort-signals.ts'
-import type { Host } from '../../host/host.ts'
-import type { ListQueries } from '../lists/list-queries.ts'
-import type { Settings } from '../options/settings.ts'
-import type { HeldEvents } from '../reporting/held-events.ts'
-
-interface SearchingNode {
-  readonly host: Host
-  readonly settings: Settings
-  readonly events: { readonly held: HeldEvents }
-  readonly sender: {
-    readonly hasRoomForGroup: boolean
-    joinAny(group: string): boolean
-    leaveAny(group: string): boolean
-  }
-  openLists(): ListQueries
-  /** @returns a function that ends the exchange again, unless something has used a value. */
-  openValuesOnTrial(): () => void
-}
+import type { NodeAssembly } from '../../base/internals.ts'
 
 /**
  * Waits for at most `searchMs`. It never rejects, because a program has to run without a network.
  */
-export async function searchAtStart(node: SearchingNode, signal: AbortSignal): Promise<void> {
+export async function searchAtStart(node: NodeAssembly, signal: AbortSignal): Promise<void> {
   const { host, settings, events, sender } = node
   const search = new AbortController()
   const unlisten = onAbort(signal, () => search.abort())

@@ -27,6 +27,8 @@ export interface Unsent {
   readonly peers?: readonly string[]
   /** Whether it ends with the node anyway, as a live value does, or no known peer waits for it. */
   readonly endsWithNode: boolean
+  /** Whether the node has met no peer at all, so that more time would not have helped. */
+  readonly isAlone?: boolean
 }
 
 /** Takes the work that a participant of a stop has given up on. */
@@ -113,15 +115,10 @@ export interface StopParticipant {
   exit?(exit: Exit): void
 }
 
-/** The node internals that joinStop() needs. */
-export interface WithShutdown {
-  readonly shutdown: { join(participant: StopParticipant): () => void }
-}
-
 /**
  * Registers a participant for every stop of a node.
  * @returns a function that removes it.
  */
 export function joinStop(node: object, participant: StopParticipant): () => void {
-  return requireInternals<WithShutdown>(node).shutdown.join(participant)
+  return requireInternals(node).shutdown.join(participant)
 }

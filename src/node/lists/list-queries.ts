@@ -7,6 +7,7 @@ import type { Synced, SyncOptions } from '../../../protocol/peers/sync/member-sy
 import { checkObject } from '../../base/argument-checks.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import { requireInternals } from '../../base/internals.ts'
+import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import type { Clock } from '../../host/host.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 
@@ -54,7 +55,6 @@ export interface ListsNode {
    */
   stateOf(channel: string | undefined): 'settled' | 'early' | 'short'
   sync(options: SyncOptions & FindOptions, site: CallSite): Promise<Synced>
-  warnOfUnknownOptions(call: string, options: FindOptions): void
   /** Joins or leaves a group that the program does not see. */
   setMember(group: string, isMember: boolean): void
   beforeStop(hook: () => void): () => void
@@ -67,14 +67,9 @@ export interface ListsNode {
  */
 const POLL_MS = 5_000
 
-/** The node internals that listsOf() needs. */
-export interface WithLists {
-  openLists(): ListQueries
-}
-
 /** The lists of a node, for libraries. */
 export function listsOf(node: { readonly clock: object }): ListQueries {
-  return requireInternals<WithLists>(node).openLists()
+  return requireInternals(node).openLists()
 }
 
 /** The lists of one node. */
@@ -116,7 +111,7 @@ export class ListQueries {
   /** Waits for the complete list. */
   async find<Item>(list: List<Item>, options: FindOptions): Promise<Found<Item>> {
     checkObject('options', options)
-    this.#node.warnOfUnknownOptions(list.findName, options)
+    refuseUnknownOptions(list.findName, options, { signal: true, timeoutMs: true })
     this.#asked.get(list.snapshotName)?.()
     this.#asked.set(list.snapshotName, undefined)
     this.peek(list.read)

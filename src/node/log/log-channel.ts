@@ -62,11 +62,6 @@ export interface Reading {
 
 const NO_SUBSCRIPTION = { level: 0, keeps: false }
 
-/** The node internals that `LogChannel.of()` needs. */
-export interface WithLogExchange {
-  readonly logExchange: LogChannel
-}
-
 /** Routes subscriptions and batches between the channel, the node's log and its collectors. */
 export class LogChannel {
   readonly #node: ExchangeNode
@@ -79,7 +74,7 @@ export class LogChannel {
 
   /** Undefined unless `node` is a node. */
   static of(node: object): LogChannel | undefined {
-    return internalsOf<WithLogExchange>(node)?.logExchange
+    return internalsOf(node)?.logExchange
   }
 
   constructor(node: ExchangeNode) {

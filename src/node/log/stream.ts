@@ -7,9 +7,8 @@ import { ELLIPSIS } from '../../../protocol/log/field-conversion.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
 import { Credentials } from '../../base/credentials.ts'
 import { internalsOf } from '../../base/internals.ts'
-import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
-import type { WarningNode } from '../reporting/warnings.ts'
 import {
   isLevelKey,
   isNameKey,
@@ -60,11 +59,6 @@ interface LogSink {
   afterWait(callback: () => void): void
 }
 
-/** The part of a node's internals that says which fields its records mask. */
-export interface WithCredentials {
-  readonly credentials: Credentials
-}
-
 /** The longest part of a line that is kept whole until its end arrives, in characters. */
 const LINE_CHARS_MAX = 262_144
 
@@ -112,7 +106,7 @@ export function logSink(
   options: { readonly messageKey?: string; readonly level?: LogLevel },
 ): LogSink {
   if (typeof lyre?.log !== 'function') throw new UsageError('logStream() takes a node')
-  warnOfUnknownOptions(isNode(lyre) ? lyre : undefined, 'logStream()', options, {
+  refuseUnknownOptions('logStream()', options, {
     messageKey: true,
     level: true,
   })
@@ -122,7 +116,7 @@ export function logSink(
     throw new UsageError(`level has to be one of ${levels}, not ${String(fallback)}`)
   }
 
-  const credentials = internalsOf<WithCredentials>(lyre)?.credentials ?? new Credentials()
+  const credentials = internalsOf(lyre)?.credentials ?? new Credentials()
   let isPaced = false
   let backpressure: StreamBackpressure | undefined
   const log = (line: Line) => {
@@ -267,9 +261,4 @@ function withQuotedNumbers(json: string): string {
     if (token === '"') isInString = !isInString
     return isInString || token === '"' ? token : `"${token}"`
   })
-}
-
-/** Whether `lyre` is a real node. Programs may also pass any other object with a log() method. */
-function isNode(lyre: object): lyre is WarningNode {
-  return typeof (lyre as Partial<WarningNode> | undefined)?.clock?.defer === 'function'
 }

@@ -26,11 +26,7 @@ import {
   shown,
 } from '../../base/argument-checks.ts'
 import { copyOptions } from '../../base/copy-options.ts'
-import {
-  type OptionNames,
-  refuseUnknownOptions,
-  warnOfUnknownOptions,
-} from '../../base/unknown-options.ts'
+import { type OptionNames, refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Address } from '../../host/host.ts'
 import { refuseKey } from '../security/key-text.ts'
@@ -136,7 +132,7 @@ export function resolveOptions(given: LyreOptions, stableId?: string): Settings 
     typeof mailboxPort === 'object' ? mailboxPort : { from: mailboxPort, to: mailboxPort }
   const portMin = options.mailboxPort === undefined ? 0 : 1
   const from = checkInteger('mailboxPort', ports.from, { min: portMin, max: 65_535 })
-  warnOfUnknownOptions(undefined, 'mailboxPort', ports, { from: true, to: true })
+  refuseUnknownOptions('mailboxPort', ports, { from: true, to: true })
 
   const timeouts = resolveTimeouts(options)
   checkType('handleSignals', options.handleSignals, 'boolean')

@@ -468,7 +468,8 @@ interface Codes {
    */
   'value-unwanted': Code<'event'>
   /**
-   * A function has ignored a misspelt option.
+   * A program listens to an event that is never emitted, or gives options to a method without a
+   * handler.
    * @see docs/reference/api.md#misspelt-options
    */
   'option-unknown': Code<'event'>

@@ -13,11 +13,6 @@ interface ListenerHandlers {
   readonly surface: (error: unknown) => void
 }
 
-/** The node internals that `LibraryListeners.of()` needs. */
-export interface WithListeners {
-  readonly listeners: LibraryListeners
-}
-
 /** The listeners that libraries have on one node. */
 export class LibraryListeners {
   readonly #handlers: ListenerHandlers
@@ -28,7 +23,7 @@ export class LibraryListeners {
 
   /** Undefined unless `emitter` is a node. */
   static of(emitter: object): LibraryListeners | undefined {
-    return internalsOf<WithListeners>(emitter)?.listeners
+    return internalsOf(emitter)?.listeners
   }
 
   constructor(handlers: ListenerHandlers) {

@@ -74,11 +74,6 @@ interface Entry {
 /** The entries of one owner and code, by their topic. */
 type Kind = Map<string, Entry>
 
-/** The node internals that `Problems.of()` needs. */
-export interface WithProblems {
-  readonly problems: Problems
-}
-
 /** The problems of one node, over all its starts and stops. */
 export class Problems {
   /** Called after each change. The callback must not call this object synchronously. */
@@ -94,7 +89,7 @@ export class Problems {
 
   /** Undefined unless `node` is a node. */
   static of(node: object): Problems | undefined {
-    return internalsOf<WithProblems>(node)?.problems
+    return internalsOf(node)?.problems
   }
 
   constructor(now: () => number, credentials = new Credentials()) {

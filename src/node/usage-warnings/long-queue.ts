@@ -3,19 +3,12 @@
 // Spec: links.md 7.
 
 import type { LongQueue } from '../../../protocol/peers/delivery/long-queues.ts'
-import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import type { UsageWarnings } from './usage-warnings.ts'
-
-interface SendingNode {
-  readonly harmony: Harmony
-  readonly usageWarnings: UsageWarnings
-  readonly sender: { readonly hasProgramSent: boolean }
-}
+import type { NodeAssembly } from '../../base/internals.ts'
 
 /**
  * Call it after each check of the peers.
  */
-export function warnOfLongQueue({ harmony, usageWarnings, sender }: SendingNode): void {
+export function warnOfLongQueue({ harmony, usageWarnings, sender }: NodeAssembly): void {
   const queue = harmony.longQueue
   if (queue === undefined || !sender.hasProgramSent) return
 

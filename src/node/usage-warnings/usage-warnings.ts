@@ -3,6 +3,7 @@
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import { requireInternals } from '../../base/internals.ts'
 import { userPlaceOf } from '../../base/stack-frames.ts'
+import { warn } from '../../base/warn.ts'
 import { sanitize } from '../../base/wording.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
@@ -22,13 +23,8 @@ const USAGE_WARNING_CODES = [
 
 type UsageWarningCode = (typeof USAGE_WARNING_CODES)[number]
 
-/** The node internals that usageWarningsOf() needs. */
-export interface WithUsageWarnings {
-  readonly usageWarnings: UsageWarnings
-}
-
 export function usageWarningsOf(node: object): UsageWarnings {
-  return requireInternals<WithUsageWarnings>(node).usageWarnings
+  return requireInternals(node).usageWarnings
 }
 
 /** Whether a warning is one of these. */
@@ -76,16 +72,13 @@ export class UsageWarnings {
     const sourceLocation = userPlaceOf(site.stack)
     const text = sourceLocation === undefined ? advice : `${advice} (at ${sourceLocation})`
     const warning: WarningEvent = { type: 'warning', code, text, causes: [] }
-    const line = `${this.label}: ${text}`
-    if (this.printAtExit !== undefined) {
-      this.lastPrinted = warning
-      this.printAtExit(sanitize(line))
-    }
-
     try {
-      const isHeard = this.#node.emit('warning', warning)
-      // biome-ignore lint/style/noRestrictedGlobals: a program may listen to no warning.
-      if (!isHeard && warning !== this.lastPrinted) console.warn(line)
+      if (this.printAtExit === undefined) warn(this.#node, warning, this.label)
+      else {
+        this.lastPrinted = warning
+        this.printAtExit(sanitize(`${this.label}: ${text}`))
+        this.#node.emit('warning', warning)
+      }
     } catch (error) {
       this.#surface(error)
     }

@@ -3,12 +3,6 @@
 
 import type { ValueChange } from '../../../protocol/values/peer-values.ts'
 import { requireInternals } from '../../base/internals.ts'
-import type { Values } from './values.ts'
-
-/** The node internals that wantUnseen() needs. */
-export interface WithValues {
-  openValues(): Values
-}
 
 /**
  * The listener gets the values of these keys that peers have now, and each change.
@@ -20,5 +14,5 @@ export function wantUnseen(
   subscriptions: readonly string[],
   listener: (change: ValueChange) => void,
 ): () => void {
-  return requireInternals<WithValues>(node).openValues().wantUnseen(subscriptions, listener)
+  return requireInternals(node).openValues().wantUnseen(subscriptions, listener)
 }

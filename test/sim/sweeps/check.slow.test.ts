@@ -36,17 +36,6 @@ t.test('a timer that no run has reached is printed and returned', async (t) => {
   t.match(written().join(''), /never ran: .*\n.*--minutes 61 --faults none/)
 })
 
-t.test('a misspelt option at the top of a scenario is shown once for all threads', async (t) => {
-  const written = t.capture(process.stderr, 'write', () => true).args
-  const sim = new URL('../../../dist/sim/index.mjs', import.meta.url)
-  const top = `import { Simulation } from '${sim}'; new Simulation({ seed: 1 }).observe({ evnt() {} })`
-  await check(scenarioFile(t, { top }), { seeds: 2, jobs: 2 })
-  t.match(written(), {
-    length: 1,
-    0: wholeList([/^lyre: observe\(\) ignores the unknown option evnt;/]),
-  })
-})
-
 t.test('a failure rejects with a few shrunk stories, however many seeds fail', async (t) => {
   const repro = newFolder(t)
   const junit = join(newFolder(t), 'new', 'report.xml')

@@ -27,11 +27,11 @@ import {
   isOn,
   type Lyre,
   onAbort,
+  refuseUnknownOptions,
   Scope,
   SerialQueue,
   TimeoutError,
   UsageError,
-  warnOfUnknownOptions,
 } from '../../kit.ts'
 import { orAbsent, targetAt } from './fs-helpers.ts'
 import type { KeptFacts } from './kept-version-facts.ts'
@@ -485,7 +485,7 @@ function followerOf({ updaters }: Run, offer: Offer): Updater | undefined {
 }
 
 function check(lyre: Lyre, options: UpdateOptions | undefined): void {
-  warnOfUnknownOptions(lyre, 'updates()', options, UPDATE_OPTIONS)
+  refuseUnknownOptions('updates()', options ?? {}, UPDATE_OPTIONS)
   const { to, trialMs = 1, probationMs = 0 } = options ?? {}
   if (typeof to !== 'string' || to === '') {
     throw new UsageError('updates() needs the option to, a folder')

@@ -9,11 +9,7 @@ import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../../../protocol/log/
 import { LOG_CHANNEL_HEADER } from '../../../../protocol/log/log-batches.ts'
 import { checkInteger, checkSignal, checkType } from '../../../base/argument-checks.ts'
 import { SerialQueue } from '../../../base/serial-queue.ts'
-import {
-  type OptionNames,
-  refuseUnknownOptions,
-  warnOfUnknownOptions,
-} from '../../../base/unknown-options.ts'
+import { type OptionNames, refuseUnknownOptions } from '../../../base/unknown-options.ts'
 import { UsageError } from '../../../errors.ts'
 import type { Address, Host, Timer } from '../../../host/host.ts'
 import { membershipOf } from '../../devices/device-gate.ts'
@@ -176,7 +172,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
    *   use.
    */
   async start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
-    warnOfUnknownOptions(this.lyre, 'start()', options, { signal: true })
+    refuseUnknownOptions('start()', options, { signal: true })
     const { signal } = options
     checkSignal(signal)?.throwIfAborted()
     await this.#jobs.take(() => this.#open(signal))

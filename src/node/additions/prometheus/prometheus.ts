@@ -2,7 +2,7 @@
 // so Lyre does not depend on that package. Values are read when the registry asks for them.
 
 import { checkNode, checkObject } from '../../../base/argument-checks.ts'
-import { warnOfUnknownOptions } from '../../../base/unknown-options.ts'
+import { refuseUnknownOptions } from '../../../base/unknown-options.ts'
 import { UsageError } from '../../../errors.ts'
 import type { Lyre } from '../../lyre.ts'
 import {
@@ -132,7 +132,7 @@ export function registerMetrics(
   if (typeof registry?.registerMetric !== 'function') {
     throw new UsageError('registerMetrics() takes the node and a registry of prom-client')
   }
-  warnOfUnknownOptions(lyre, 'registerMetrics()', options, { labels: true })
+  refuseUnknownOptions('registerMetrics()', options, { labels: true })
   const labels = checkObject('labels', options?.labels ?? {})
 
   const known = registrationOf(registry)

@@ -1,6 +1,7 @@
 /** What `lyre doctor` finds on simulated machines with one problem each. */
 
 import t from 'tap'
+import { findDetours } from '../../../../cli/subcommands/doctor/detours.ts'
 import {
   type Examined,
   examine,
@@ -413,3 +414,17 @@ t.test('remedies name only tools that the system has', async (t) => {
     t.notMatch(remedies, foreign)
   }
 })
+
+for (const [platform, command, outputOf] of [
+  ['linux', 'ip route get 10.1.0.7', (name) => `10.1.0.7 dev ${name} table 52 src 100.64.0.9`],
+  ['darwin', 'route -n get 10.1.0.7', (name) => `   route to: 10.1.0.7\n  interface: ${name}\n`],
+]) {
+  t.test(`a tunnel that has taken the own subnet is found on ${platform}`, async (t) => {
+    const peers = [{ endpoint: 'tcp://10.1.0.7:5000', unreachable: 'no answer' }]
+    const evidence = { ...(await node()), peers }
+    const through = (name) =>
+      findDetours(machine({ platform, tools: { [command]: outputOf(name) } }), evidence)
+    t.strictSame(await through('tun0'), [{ address: '10.1.0.7', own: 'eth0', tunnel: 'tun0' }])
+    t.strictSame(await through('eth0'), [])
+  })
+}

@@ -27,7 +27,7 @@ t.test(
 )
 
 t.test('all nodes of a program crash together', async (t) => {
-  const main = `${START}; await startLyre({ name: 'one' }); await createLyre({ name: 'two' }).start()`
+  const main = `${START}; await startLyre({ searchMs: 0, name: 'one' }); await createLyre({ searchMs: 0, name: 'two' }).start()`
   const seen = []
   const more = ({ program }, ada) => {
     setTimeout(() => seen.push(ada.running[0].lyre.name, ada.running[0].nodes.length), 1_500)
@@ -79,7 +79,7 @@ t.test(
 )
 
 t.test('with handleSignals: false, the node runs until the program stops it', async (t) => {
-  const main = `${START}; const lyre = await startLyre({ handleSignals: false })
+  const main = `${START}; const lyre = await startLyre({ searchMs: 0, handleSignals: false })
     lyre.on('stop', () => console.log('stops'))
     process.on('SIGTERM', () => setTimeout(() => { console.log('saved'); lyre.stop() }, 3_000))`
   const more = (_, { copies }) => setTimeout(() => copies[0].kill(), 1_000)
@@ -91,7 +91,7 @@ t.test('Lyre says when it ends a process that has its own handler of the signal'
     signal,
     rest = "process.on('SIGTERM', () => {}); setInterval(() => {}, 500)",
   ) => {
-    const main = `${START}; const lyre = await startLyre(); ${rest}`
+    const main = `${START}; const lyre = await startLyre({ searchMs: 0 }); ${rest}`
     const file = writeProject(t, main)
     const lines = []
     await play(
@@ -122,7 +122,10 @@ t.test('Lyre says when it ends a process that has its own handler of the signal'
     wholeList([/after SIGTERM/]),
   )
   t.same(await printedAfter('SIGTERM', handling('')), [], 'its handler has finished')
-  t.same(await printedAfter('SIGTERM', 'await startLyre(); setInterval(() => {}, 500)'), [])
+  t.same(
+    await printedAfter('SIGTERM', 'await startLyre({ searchMs: 0 }); setInterval(() => {}, 500)'),
+    [],
+  )
 })
 
 t.test(
@@ -131,7 +134,7 @@ t.test(
     const file = writeProject(
       t,
       `${START}; console.log('starts'); process.on('SIGUSR2', console.log)
-    const lyre = await startLyre(); lyre.on('stop', () => console.log('stops'))`,
+    const lyre = await startLyre({ searchMs: 0 }); lyre.on('stop', () => console.log('stops'))`,
     )
     for (const [signal, ...lines] of [
       ['SIGUSR2', 'SIGUSR2'],
@@ -148,7 +151,7 @@ t.test(
 )
 
 t.test('a node that does not start is tried again, except before any fault', async (t) => {
-  const file = writeProject(t, `${START}; await startLyre(); console.log('runs')`)
+  const file = writeProject(t, `${START}; await startLyre({ searchMs: 0 }); console.log('runs')`)
   const schedule = [fault('kill', 1_000, 500)]
   const env = ({ restarts }) => ({ LYRE_INTERFACE: restarts % 3 === 0 ? 'eth0' : 'eth9' })
   const { failure, output, copy } = await playFile(file, { schedule, env })
@@ -193,14 +196,14 @@ t.test('a program that never gets going fails the run', async (t) => {
 })
 
 t.test('short jobs, second tries and starts during a fault count as going', async (t) => {
-  const start = "startLyre({ interface: 'wlan0' })"
+  const start = "startLyre({ searchMs: 0, interface: 'wlan0' })"
   const schedule = [fault('kill', 1_000, 500), fault('pause', 3_000, 1)]
   for (const main of [
-    'await startLyre(); process.exit()',
-    'process.exitCode = 1; await startLyre()',
-    `await ${start}.catch(() => startLyre())`,
-    `await startLyre(); await ${start}.catch(() => {})`,
-    `await (process.argv[2] === '1' ? ${start} : startLyre()).catch(() => {})`,
+    'await startLyre({ searchMs: 0 }); process.exit()',
+    'process.exitCode = 1; await startLyre({ searchMs: 0 })',
+    `await ${start}.catch(() => startLyre({ searchMs: 0 }))`,
+    `await startLyre({ searchMs: 0 }); await ${start}.catch(() => {})`,
+    `await (process.argv[2] === '1' ? ${start} : startLyre({ searchMs: 0 })).catch(() => {})`,
   ]) {
     const file = writeProject(t, `${START}; ${main}`)
     const args = ({ restarts }) => [`${restarts}`]

@@ -8,7 +8,7 @@ import { startNodes } from '../../../support/simulation.ts'
 /** Updates need a sealed network. */
 const networkKey = await createNetworkKey()
 
-t.test('each function warns of an unknown option, and does its work', async (t) => {
+t.test('each function refuses an unknown option', async (t) => {
   const { simulation, nodes } = await startNodes(
     t,
     { name: 'ada', networkKey },
@@ -20,25 +20,17 @@ t.test('each function warns of an unknown option, and does its work', async (t) 
   await simulation.runUntil(publish(ada, 'G', ['/a']))
   const offer = await simulation.runUntil(new Promise((found) => offers(bob, 'G', found)))
 
-  const warnings = []
-  bob.on('warning', ({ code, text }) => {
-    const isOffered = bob.ownValues().some(({ group }) => group === 'H')
-    warnings.push({ code, text: text.split(';')[0], isOffered })
-  })
-
   const calls = {
     list: (options) => offer.list(options),
     read: (options) => offer.read('a', options).next(),
     fetch: (options) => offer.fetch({ to: '/in', ...options }),
     updates: (options) => updates(bob, 'U', { to: '/opt', ...options }).close(),
-    publish: (options) => publish(bob, options.excludes ? 'H' : 'I', ['/b'], options),
+    publish: (options) => publish(bob, 'H', ['/b'], options),
   }
 
   for (const [name, call] of Object.entries(calls)) {
-    for (const options of [{}, { excludes: ['b'] }]) await simulation.runUntil(call(options))
-    await simulation.run(100)
-    const text = `${name}() ignores the unknown option excludes`
-    t.same(warnings.splice(0), [{ code: 'option-unknown', text, isOffered: false }], name)
+    const called = (async () => await call({ excludes: ['b'] }))()
+    await t.rejects(simulation.runUntil(called), { message: `no option excludes of ${name}()` })
   }
 })
 
@@ -57,9 +49,6 @@ async function startOffer(t, options) {
 }
 
 t.test('publish() and fetch() read getters, and call methods with their this', async (t) => {
-  // Each function warns of the getters for the other one.
-  t.capture(console, 'warn', () => {})
-
   class Options {
     #calls = 0
     get exclude() {

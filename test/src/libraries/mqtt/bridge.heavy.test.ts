@@ -627,28 +627,18 @@ t.test('wrong options are refused, and no message repeats the url', async (t) =>
   t.equal(first.state, 'connected')
 })
 
-t.test('an unknown option gets a warning without its value, and the call goes on', async (t) => {
+t.test('an unknown option is refused without its value', async (t) => {
   const { simulation, broker, node, bridge } = createHouse(t)
   const pi = await node('pi')
-  const warnings = []
-  pi.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
   const options = {
     url: 'mqtt://me:hunter2@broker',
     site: 'house',
     connect: broker.connect,
     pass: 'hunter2',
   }
-  t.equal((await bridge(pi, { ...options, values: ['*'] })).state, 'connected')
-  t.equal(await simulation.runUntil(forgetMqttNode(pi, 'kitchen', options)), 0)
-  t.match(
-    warnings,
-    wholeList([
-      /^option-unknown: bridgeMqtt\(\) ignores the unknown option pass; .*password/,
-      /^option-unknown: forgetMqttNode\(\) ignores the unknown option pass; .*password/,
-    ]),
-  )
-  t.equal(warnings.length, 2)
-  t.notMatch(warnings.join(), /hunter2/)
+  const message = /^there is no option pass of \w+\(\); did you mean password\?$/
+  await t.rejects(bridge(pi, { ...options, values: ['*'] }), { message })
+  await t.rejects(simulation.runUntil(forgetMqttNode(pi, 'kitchen', options)), { message })
 })
 
 t.test('a sealed network needs TLS, loopback or inTheClear', async (t) => {

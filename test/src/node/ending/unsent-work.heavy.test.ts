@@ -1,4 +1,4 @@
-/** However a program ends, peers get its work, or one warning names it with its line. */
+/** However a program ends, peers get its work, or one warning names it. */
 
 import t from 'tap'
 import { Doc } from 'yjs'
@@ -59,17 +59,17 @@ const WORK = {
   'a shout': {
     take: (peer, got) => peer.on('shout', got).join('ALL'),
     give: (lyre) => lyre.shout('ALL', 'hello'),
-    warning: 'shout-early',
+    searchMs: 2_000,
   },
   'a shout in a channel': {
     take: (peer, got) => peer.channel('acme').on('message', got),
     give: (lyre) => lyre.channel('acme').shout('hello'),
-    warning: 'shout-early',
+    searchMs: 2_000,
   },
   'a whisper': {
     take: (peer, got) => peer.on('whisper', got),
     give: (lyre, peer) => lyre.whisper(peer.uuid, 'hello'),
-    warning: 'shout-early',
+    searchMs: 2_000,
   },
 }
 
@@ -82,8 +82,8 @@ const ENDS = {
   'a crash': { end: ({ exit }) => exit(1, new Error('stuck')), saysGoodbye: false },
 }
 
-/** Starts a node beside a peer that has run for a while, and collects the warnings with a line. */
-async function begin(t, take = () => {}, level = 'info') {
+/** Starts a node beside a peer that has run for a while, and collects its warnings. */
+async function begin(t, take = () => {}, level = 'info', searchMs = 0) {
   const { simulation, nodes } = await startNodes(t, { name: 'display', state: 'display' })
   const seen = { hasArrived: false, codes: [], texts: [], causes: [] }
   const got = () => void Object.assign(seen, { hasArrived: true })
@@ -96,15 +96,15 @@ async function begin(t, take = () => {}, level = 'info') {
   const owner = simulation.createLyre()
   const host = Object.assign(owner.host, { watchEnd: (watcher) => watchers.push(watcher) })
   const lyre = new Lyre(
-    { state: 'sensor', want: [], log: { level }, searchMs: 0 },
+    { state: 'sensor', want: [], log: { level }, searchMs },
     host,
     internalsOf(owner).hooks,
   )
   lyre.on('warning', ({ code, text }) => {
-    seen.codes.push(/\(at .*unsent-work\.heavy\.test\.ts:\d+:\d+\)$/.test(text) ? code : text)
+    seen.codes.push(code)
     seen.texts.push(text)
   })
-  await lyre.start()
+  await (searchMs === 0 ? lyre.start() : simulation.runUntil(lyre.start()))
 
   async function stop(options) {
     const beganAt = simulation.now
@@ -133,12 +133,12 @@ async function settle({ simulation, lyre }) {
   await simulation.run(5_000)
 }
 
-for (const [name, { take, give, warning, isSaved }] of Object.entries(WORK)) {
+for (const [name, { take, give, warning, isSaved, searchMs }] of Object.entries(WORK)) {
   for (const [how, { end, saysGoodbye, waits }] of Object.entries(ENDS)) {
     t.test(`${name} right before ${how} arrives or is named, with and without a log`, async (t) => {
       for (const level of isSaved ? ['info'] : ['info', 'off']) {
         for (const age of ['young', 'settled']) {
-          const run = await begin(t, take, level)
+          const run = await begin(t, take, level, searchMs)
           const { simulation, lyre, peer, seen } = run
           if (age === 'settled') await settle(run)
           const giving = give(lyre, peer)
@@ -166,8 +166,8 @@ t.test('an exit names a first set() and await lyre.stop()', async (t) => {
 
 for (const [count, said] of [
   [1, /^$/],
-  [2, /its last message to display/],
-  [50, /its last message to display/],
+  [2, /2 messages to display/],
+  [50, /50 messages to display/],
 ]) {
   t.test(`an exit names only messages for which the kernels have no room: ${count}`, async (t) => {
     const { simulation, lyre, seen, exit } = await begin(t, WORK['a shout'].take)
@@ -299,7 +299,7 @@ for (const key of ['level', 'other']) {
     await simulation.run(300)
     lyre.set(key, 1, { keepMs: 60_000 })
     await stop()
-    t.match(seen.texts.join(), key === 'level' ? /^$/ : /the value of other from laptop/)
+    t.match(seen.texts.join(), key === 'level' ? /^$/ : /the value of other to laptop/)
   })
 }
 
@@ -319,7 +319,7 @@ for (const isRead of [false, true]) {
     if (isRead) void replies[Symbol.asyncIterator]().next()
     await run.stop()
     run.simulation.resume(run.peer)
-    t.match(run.seen.texts.join(), isRead ? /^$/ : /lamp\.set .* display: .* for await/)
+    t.match(run.seen.texts.join(), isRead ? /^$/ : /lamp\.set .*to display/)
   })
 }
 
