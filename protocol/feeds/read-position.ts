@@ -160,6 +160,16 @@ export class Position {
     }
   }
 
+  /** An entry that was passed has reached the handler after all. */
+  handleLate(origin: string, epoch: string, number: number): void {
+    const range = { epoch, first: number, last: number }
+    for (const branchPosition of this.#branchPositions.get(origin) ?? []) {
+      if (sharedUpTo(branchPosition.epochRanges, [range]) < number) continue
+      branchPosition.passed = subtract(branchPosition.passed, [range])
+      this.#changed.add(origin)
+    }
+  }
+
   /** Makes the numbers from `first` on unfinished: those of one origin, or of all. */
   rewind(first: number, origin?: string): void {
     for (const [each, branchPositions] of this.all()) {

@@ -44,6 +44,11 @@ export function journalFileOf(name: string, count: number): string {
   return `${name}-${count % 2}.v${STORE_VERSION}`
 }
 
+/** The name of the journal to which a file belongs. Undefined if there is none. */
+export function parseJournalFile(file: string): string | undefined {
+  return /^(.+)-[01]\.v1$/.exec(file)?.[1]
+}
+
 /** The empty marker file that proves that a journal was saved at least once. */
 export function witnessFileOf(name: string): string {
   return `has-${name}.v${STORE_VERSION}`

@@ -21,6 +21,7 @@ import {
   KEEPER_FLAG,
   parseWait,
   visitFeeds,
+  withoutNetwork,
   withStore,
 } from './settings.ts'
 
@@ -165,13 +166,6 @@ async function appendValues(
     await startWhenFree(visit, name, wait)
     return act(visit, 0)
   })
-}
-
-/** The settings of an offline node, which only opens the state folder. */
-function withoutNetwork(settings: FeedSettings): FeedSettings {
-  const isKept = ([flag]: [string, unknown]) => ['name', 'state', 'key', 'json'].includes(flag)
-  const kept = Object.fromEntries(Object.entries(settings).filter(isKept))
-  return { ...kept, options: { interface: '127.0.0.1', beacon: false } }
 }
 
 function appenderOf(

@@ -2,6 +2,7 @@
 
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { declareAppend } from './append.ts'
+import { declareAside } from './aside.ts'
 import { declareExport } from './export.ts'
 import { declareForget } from './forget.ts'
 import { declareKeep } from './keep.ts'
@@ -33,5 +34,6 @@ Each of these has its own --help: lyre feed read --help.`,
   declareExport(add('export', 'print, save or sum up a range of time from an archive'))
   declareKeep(add('keep', 'store copies for readers that are absent'))
   declareStatus(add('status', 'show sizes, and the backlog of each reader'))
+  declareAside(add('aside', 'show, release or discard entries that a reader has refused'))
   declareForget(add('forget', 'remove a reader that will not return'))
 }

@@ -163,9 +163,9 @@ function write(output: Writable, text: string, signal: AbortSignal): Promise<voi
 
 function jsonOf(
   feed: string,
-  { id, writer, to, writtenAt, ageMs, isRevoked, value }: FeedEntry,
+  { id, writer, to, writtenAt, ageMs, isRevoked, isLate, value }: FeedEntry,
 ): string {
-  const entry = { feed, id, writer, to, writtenAt, ageMs, isRevoked, value: valueToJson(value) }
+  const entry = { feed, id, writer, to, writtenAt, ageMs, isRevoked, isLate, value: valueToJson(value) }
   return formatLine({ event: 'entry', time: Date.now(), ...entry })
 }
 

@@ -141,3 +141,10 @@ export function isForbidden(lyre: Lyre): boolean {
 export function isFolderInUse(error: unknown): error is UsageError {
   return error instanceof UsageError && error.resource?.type === 'locked-folder'
 }
+
+/** The settings of an offline node, which only opens the state folder. */
+export function withoutNetwork(settings: FeedSettings): FeedSettings {
+  const isKept = ([flag]: [string, unknown]) => ['name', 'state', 'key', 'json'].includes(flag)
+  const kept = Object.fromEntries(Object.entries(settings).filter(isKept))
+  return { ...kept, options: { interface: '127.0.0.1', beacon: false } }
+}

@@ -28,6 +28,7 @@ import {
   Waiters,
   warnOfDates,
 } from '../kit.ts'
+import { AsideStore } from './aside-store.ts'
 import { BacklogWatch } from './backlog-watch.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
 import { DeliveryConfirmations } from './delivery-confirmations.ts'
@@ -49,6 +50,7 @@ import type {
   FeedWaitOptions,
   FeedWithheld,
   ReadOptions,
+  SetAsideEntry,
 } from './types.ts'
 
 /**
@@ -78,6 +80,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   readonly #deliveries: DeliveryConfirmations
   readonly #backlogWatch: BacklogWatch
   readonly #file: PositionFile
+  readonly #aside: AsideStore
   readonly #calls: HandlerCalls
   readonly #release: () => void
   #readLoop: ReadLoop | undefined
@@ -103,6 +106,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     this.#fetches = new FetchConfirmations(this.#context, router.logServer.progress, this.#waiters)
     this.#deliveries = new DeliveryConfirmations(this.#context, this.#waiters)
     this.#backlogWatch = new BacklogWatch(this.#context)
+    this.#aside = new AsideStore(base.store, this.name)
     this.#calls = calls
     this.#release = release
     scope.addMetrics(() => base.reports.samples(this.status()))
@@ -246,7 +250,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
         this.#context.reports.handleFailedEntry(entry, error)
     }
     const handlers = { entry: handler, gap, withheld, failure, calls: this.#calls }
-    const readLoop = new ReadLoop(this.#context, this.#file, handlers, settings)
+    const readLoop = new ReadLoop(this.#context, this.#file, this.#aside, handlers, settings)
     this.#readLoop = readLoop
     this.#router.setReader(readLoop.fetchDriver)
 
@@ -304,6 +308,21 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     for (const { uuid } of links.members) links.send(uuid, { type: 'done', isRelayed: false, ack })
     if (peerStates.forget(nameOrId)) this.#router.handleAcks()
     await Promise.all([peerStates.save(), this.#file.save()])
+  }
+
+  async listSetAside(): Promise<SetAsideEntry[]> {
+    this.#checkOpen()
+    return await this.#aside.list()
+  }
+
+  async release(ids: readonly string[]): Promise<void> {
+    this.#checkOpen()
+    await this.#aside.release(ids)
+  }
+
+  async discard(ids: readonly string[]): Promise<void> {
+    this.#checkOpen()
+    await this.#aside.discard(ids)
   }
 
   status(): FeedStatus {

@@ -39,6 +39,7 @@ export type {
   PeerFeedStatus,
   ReadOptions,
   SaveFeedOptions,
+  SetAsideEntry,
   SummaryRow,
 } from './types.ts'
 

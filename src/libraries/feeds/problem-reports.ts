@@ -2,6 +2,7 @@
 
 import { isObject } from '../../../protocol/base/plain-data.ts'
 import {
+  formatSize,
   jsonSchemaOf,
   type KeyValidators,
   type MetricSource,
@@ -13,6 +14,7 @@ import {
   UsageError,
   usageWarningsOf,
 } from '../kit.ts'
+import { ASIDE_BYTES_MAX } from './aside-store.ts'
 import { FeedFullError } from './errors.ts'
 import { RemovedFields } from './removed-fields.ts'
 import type { StoreProblem } from './store/types.ts'
@@ -22,6 +24,15 @@ import type { FeedEntry, FeedGap, FeedStatus } from './types.ts'
 const FULL_CHECK_MS = 5_000
 const DAY_MS = 86_400_000
 const NAME_LENGTH_MAX = 100
+
+/** What a reader does with the entries that its schema refuses. */
+const FATES = {
+  skipped: 'skips',
+  'set-aside': 'sets aside',
+  'no-room': `has set aside ${formatSize(ASIDE_BYTES_MAX)}, and so skips`,
+} as const
+
+type InvalidFate = keyof typeof FATES
 
 /** Reports the problems and metrics of a feed to its node. */
 export class FeedReports {
@@ -235,14 +246,25 @@ export class FeedReports {
     this.#scope.lose('feed-may-repeat', 1, () => text, { subject: this.feed, severity: 'warning' })
   }
 
-  /** The reader skips an entry that its `schema` refuses. */
-  handleInvalid(writer: string, failure: string): void {
+  /** The reader's `schema` has refused an entry. */
+  handleInvalid(writer: string, failure: string, fate: InvalidFate): void {
+    const advice = fate === 'skipped' ? '' : `. ${this.#asideAdvice}`
     const textOf = (sum: number): string =>
-      `the reader of the feed ${this.feed} skips entries of ${writer} that its schema refuses, ${sum} so far: ${failure}`
-    const topic = `${this.feed} ${writer}`
+      `the reader of the feed ${this.feed} ${FATES[fate]} entries of ${writer} that its schema refuses, ${sum} so far: ${failure}${advice}`
+    const topic = `${this.feed} ${writer} ${fate}`
     this.entries.missed++
     this.#scope.emitWarning('feed-invalid', textOf(1), { topic })
     this.#scope.lose('feed-invalid', 1, textOf, { subject: this.feed, topic })
+  }
+
+  /** Entries of earlier calls of read() stay set aside. */
+  warnOfSetAside(count: number): void {
+    const text = `${count} entries of the feed ${this.feed} stay set aside until the schema accepts them, and commands until a person releases them. ${this.#asideAdvice}`
+    this.#scope.emitWarning('feed-invalid', text, { topic: this.feed })
+  }
+
+  get #asideAdvice(): string {
+    return `See lyre feed aside ${quoted(this.feed)} --state FOLDER`
   }
 
   /** Warns that `to` is the uuid of no present peer, so that it is treated as a node name. */

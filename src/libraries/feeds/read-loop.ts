@@ -5,6 +5,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
+import type { AsideEntry } from '../../../protocol/feeds/aside-pages.ts'
 import { type Batch, type Entry, isOlder } from '../../../protocol/feeds/batch.ts'
 import { type Delivery, runsOf } from '../../../protocol/feeds/delivery-buffer.ts'
 import type { EpochRange } from '../../../protocol/feeds/epoch-ranges.ts'
@@ -25,9 +26,11 @@ import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import { awaitAnswers, doubtOf, noteDone, ResettableTimer, UsageError } from '../kit.ts'
+import { type AsideStore, keyOfEntry } from './aside-store.ts'
 import { bulkOf, type RefusedEntry } from './bulk-handler.ts'
 import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
 import { FetchDriver } from './fetch-driver.ts'
+import { LateEntries } from './late-entries.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
 import { type EarlierProgress, Predecessors } from './predecessors.ts'
@@ -46,6 +49,13 @@ const SEEK_MS = 10_000
 /** How often an idle reader checks whether entries are still on their way. */
 const BUSY_MS = 100
 const TRANSIENT_MAX = 1_024
+/** How long a reader waits after its disk has refused an entry that it sets aside. */
+const RETRY_MS = 5_000
+
+/** Why the schema has refused an entry. */
+interface Invalid {
+  readonly failure: string
+}
 
 /** The callbacks of one read(). An error that they throw ends it. */
 export interface ReadLoopHandlers {
@@ -75,6 +85,10 @@ export class ReadLoop {
   readonly #showsRevoked: boolean
   readonly #isTail: boolean
   readonly #withheld: WithheldEntries
+  readonly #aside: AsideStore
+  /** Undefined if this reader neither sets entries aside nor delivers them late. */
+  readonly #late: LateEntries | undefined
+  #isReplayed = false
   /** Only a logger with a schema has it. Other readers get what their schema asks for. */
   readonly #removedFields: RemovedFields | undefined
   /**
@@ -96,6 +110,7 @@ export class ReadLoop {
   constructor(
     context: FeedContext,
     file: PositionFile,
+    aside: AsideStore,
     handlers: ReadLoopHandlers,
     {
       from,
@@ -132,6 +147,16 @@ export class ReadLoop {
       onWithheld: handlers.withheld,
     })
     this.#handledAt = clock.now()
+
+    this.#aside = aside
+    const setsAside = !(peek || isArchive || from === 'now' || context.settings.memory)
+    this.#late = setsAside
+      ? new LateEntries(context, aside, {
+          showsRevoked: this.#showsRevoked,
+          hasEnded: () => this.fetchDriver.hasEnded,
+          deliver: (entry, origin) => this.#deliverLate(entry, origin),
+        })
+      : undefined
 
     const age = this.#file?.age
     const now = { boot: clock.bootId(), uptime: clock.uptime() }
@@ -205,10 +230,14 @@ export class ReadLoop {
     }
 
     try {
+      // The position has to move to the entry `from` before the handler can end the call.
+      if (this.#startPosition.sought === undefined) await this.#replay()
       await this.fetchDriver.run(async (delivery) => {
+        if (!this.#isReplayed) await this.#replay()
         let isDone = true
         if (delivery.gap === undefined) isDone = await reports.reads.watch(this.#read(delivery))
         else await this.#miss(delivery, delivery.gap)
+        if (this.#late?.isUnsaved && !(await this.#saveAside())) isDone = false
         this.#calls.disable()
         return isDone
       })
@@ -222,6 +251,7 @@ export class ReadLoop {
       this.#predecessors.close()
       for (const timer of [seekTimer, idleTimer]) timer.close()
       this.#withheld.report()
+      if (this.#late?.isUnsaved) await this.#late.save()
     }
 
     if (unfound === undefined) return
@@ -235,12 +265,39 @@ export class ReadLoop {
     return this.#synced && doubtOf(this.#synced, ({ uuid }) => !this.#unheard.has(uuid))
   }
 
+  async #replay(): Promise<void> {
+    if (this.#late !== undefined) await this.#context.reports.reads.watch(this.#late.replay())
+    this.#calls.disable()
+    this.#isReplayed = true
+  }
+
+  async #deliverLate(entry: FeedEntry, { origin, batch }: AsideEntry): Promise<void> {
+    const { clock, reports } = this.#context
+    if (clock.now() >= this.#yieldAt) await this.#yieldToEventLoop()
+    await this.#call(entry)
+    this.#running = undefined
+    reports.entries.read++
+    noteDone('entries', reports.feed)
+    this.#handledAt = clock.now()
+    this.#position.handleLate(origin, batch.epoch, batch.first)
+    this.#file?.saveSoon()
+  }
+
+  /** @returns false, after a pause, if the refused entries have to be fetched again. */
+  async #saveAside(): Promise<boolean> {
+    const isSaved = (await this.#late?.save()) ?? true
+    if (isSaved) this.#file?.saveSoon()
+    else await this.fetchDriver.pause(RETRY_MS)
+    return isSaved
+  }
+
   #heldOf(remote: RemoteLog): Range[] {
-    const handled = handledIn(
-      this.#position.branchPositionsOf(remote.log.origin),
-      remote.epochRanges,
-    )
-    return unite([...handled, ...(this.#useless.get(remote) ?? [])])
+    const { origin } = remote.log
+    const branchPositions = this.#position.branchPositionsOf(origin)
+    const handled = handledIn(branchPositions, remote.epochRanges)
+    const finished = finishedIn(branchPositions, remote.epochRanges)
+    const aside = intersect(this.#aside.numbersOf(origin), finished)
+    return unite([...handled, ...aside, ...(this.#useless.get(remote) ?? [])])
   }
 
   #handleUseless(remote: RemoteLog, number: number): void {
@@ -255,7 +312,7 @@ export class ReadLoop {
     // Run the puller first, because its own timer may be due at the same instant.
     fetchDriver.proceed()
     if (clock.now() < idleAt) timer.set(idleAt)
-    else if (fetchDriver.scheduler.isBusy(clock.uptime())) timer.within(BUSY_MS)
+    else if (!this.#isReplayed || fetchDriver.scheduler.isBusy(clock.uptime())) timer.within(BUSY_MS)
     else {
       const doubt = this.#doubt
       if (doubt !== undefined) this.#context.reports.handleUnanswered(doubt)
@@ -334,6 +391,12 @@ export class ReadLoop {
           if (rangeAt(remote.finished, number)) continue
           const { to } = entry
           const isDue = this.#isDue(delivery, batch, entry, number, former)
+          const key = this.#late && keyOfEntry(origin, batch.epoch, number)
+          if (key !== undefined && this.#late?.wasDelivered(key)) {
+            finish({ first: number, last: number }, false)
+            this.#file?.saveSoon()
+            continue
+          }
           if (to === links.self.name && rangeAt(delivered, number)) {
             this.#predecessors.handleSkip()
             finish({ first: number, last: number }, false)
@@ -344,12 +407,21 @@ export class ReadLoop {
           const now = entry.expiresMs === undefined ? clock.now() + offsetMs : clock.uptime()
           let given = inBulk?.get(number)
           if (isDue && inBulk === undefined) {
-            given = this.#entryOf(delivery, batch, entry, number, now - measuredAt)
+            const found = this.#entryOf(delivery, batch, entry, number, now - measuredAt)
+            if (found !== undefined && 'failure' in found) {
+              const age = { ...batch.age, ms: Math.max(0, Math.round(batch.age.ms + now - measuredAt)) }
+              const single = { ...batch, first: number, entries: [entry], age }
+              this.#refuse(remote, single, found, () => finish({ first: number, last: number }, true))
+              continue
+            }
+            if (found && this.#late?.isUnsaved && !(await this.#saveAside())) return false
+            given = found
             if (given?.to !== undefined) this.#predecessors.report(earlier?.missing)
             if (given?.to !== undefined && rangeAt(repeated, number)) reports.handleRepeat(given.to)
             const result = given && this.#call(given)
             if (result !== undefined) await result
             this.#running = undefined
+            if (given !== undefined && key !== undefined) this.#late?.handleDone(key)
           }
 
           if (given !== undefined) {
@@ -372,6 +444,18 @@ export class ReadLoop {
     // moves its files away.
     if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
     return true
+  }
+
+  /** @param batch has only the refused entry. */
+  #refuse({ log }: RemoteLog, batch: Batch, { failure }: Invalid, finish: () => void): void {
+    const { writer = log.writer } = batch
+    if (this.#late !== undefined) {
+      this.#late.refuse({ origin: log.origin, writer, batch, failure, finish })
+      return
+    }
+    this.#context.reports.handleInvalid(writer, failure, 'skipped')
+    finish()
+    this.#file?.saveSoon()
   }
 
   /** Whether a batch has entries for this name that may be older than `age`. */
@@ -437,7 +521,11 @@ export class ReadLoop {
             addressing.add(batch.writer ?? delivery.remote.log.writer)
           if (!this.#isDue(delivery, batch, entry, number, former)) continue
           const given = this.#entryOf(delivery, batch, entry, number, agedMs, refused)
-          if (given !== undefined) entries.set(number, given)
+          if (given === undefined) continue
+          if ('failure' in given) {
+            const { writer = delivery.remote.log.writer } = batch
+            this.#context.reports.handleInvalid(writer, given.failure, 'skipped')
+          } else entries.set(number, given)
         }
       }
     }
@@ -458,7 +546,7 @@ export class ReadLoop {
   }
 
   /**
-   * Undefined if the entry has expired, or is unreadable, invalid or withheld.
+   * Undefined if the entry has expired, or is unreadable or withheld.
    * @param refused gets the entry if it is unreadable or invalid.
    * @throws UsageError if the validator fails.
    */
@@ -469,7 +557,7 @@ export class ReadLoop {
     number: number,
     agedMs: number,
     refused?: RefusedEntry[],
-  ): FeedEntry | undefined {
+  ): FeedEntry | Invalid | undefined {
     const { reports, accessControl } = this.#context
     const { to, expiresMs } = entry
     const ageMs = age.isExact ? Math.round(age.ms + agedMs) : undefined
@@ -498,8 +586,7 @@ export class ReadLoop {
       return revoked === undefined ? given : { ...given, isRevoked: true }
     }
     if (valid.isUndecided) throw new UsageError(valid.failure)
-    reports.handleInvalid(writer, valid.failure)
     refused?.push({ writer, epoch, parent, number, writtenAt, ageMs })
-    return undefined
+    return { failure: valid.failure }
   }
 }

@@ -12,8 +12,8 @@ import type { StandardSchema } from '../kit.ts'
 export interface FeedOptions<Value = unknown, Input = Value> {
   /**
    * A synchronous validator for all entries, such as `z.object({ litres: z.number() })`. append()
-   * refuses an invalid value. read() gets what the validator returns, and skips an invalid entry,
-   * which it reports as the loss `feed-invalid`. If the validator throws, read() rejects.
+   * refuses an invalid value. read() gets what the validator returns, and sets an invalid entry
+   * aside, which it reports as `feed-invalid`. If the validator throws, read() rejects.
    */
   readonly schema?: StandardSchema<Input, Value> | undefined
   /**
@@ -119,6 +119,14 @@ export interface FeedEntry<Value = unknown> {
   readonly ageMs: number | undefined
   /** Set if the writer's device is revoked. Only `revoked: 'show'` delivers such entries. */
   readonly isRevoked?: true
+  /** Set if an earlier read() has set the entry aside, so that later entries came before it. */
+  readonly isLate?: true
+}
+
+/** An entry that the schema of this node has refused. Its value is as it was written. */
+export interface SetAsideEntry extends Omit<FeedEntry, 'isRevoked' | 'isLate'> {
+  /** Whether it has `to`, and so waits for release(). */
+  readonly needsRelease: boolean
 }
 
 /** The options of saveFeed(). */
@@ -283,8 +291,8 @@ export interface Feed<Value = unknown, Input = Value> extends EventEmitter<FeedE
   delivered(id: string, options?: FeedWaitOptions): Promise<void>
   /**
    * Waits until this node may leave: a keeper has its entries on its disk, or at least one reader,
-   * and each known reader, has handled them. An entry with `to` needs only its recipient. A reader
-   * or keeper with `memory` counts only if this node knows no other.
+   * and each known reader, has handled them or set them aside. An entry with `to` needs only its
+   * recipient. A reader or keeper with `memory` counts only if this node knows no other.
    * @throws DeliveryError if this node has deleted some since the last call, before another node
    *   got them; TimeoutError after `timeoutMs` or 60 s without progress, or if the feed closes or
    *   the node stops; the signal's reason.
@@ -298,6 +306,18 @@ export interface Feed<Value = unknown, Input = Value> extends EventEmitter<FeedE
    *   that name.
    */
   forgetReader(reader: string): Promise<void>
+  /** The entries that read() has set aside in this node's state folder, oldest first. */
+  listSetAside(): Promise<SetAsideEntry[]>
+  /**
+   * Lets the next read() deliver these entries with `to`, if they are valid and have not expired.
+   * @throws UsageError if one of them is not set aside. Nothing has changed then.
+   */
+  release(ids: readonly string[]): Promise<void>
+  /**
+   * Deletes entries that are set aside.
+   * @throws UsageError if one of them is not set aside. Nothing has changed then.
+   */
+  discard(ids: readonly string[]): Promise<void>
   /** The sizes of the feed on this node, and the backlog of each reader. */
   status(): FeedStatus
   /**

@@ -153,8 +153,8 @@ interface Codes {
    */
   'feed-gap': Code<'status' | 'event', 'problem'>
   /**
-   * Loss: the reader of a feed skips entries that its `schema` refuses.
-   * @see docs/reference/feeds.md#when-something-fails
+   * The `schema` of a feed's reader refuses entries.
+   * @see docs/reference/feeds.md#refused-entries
    */
   'feed-invalid': Code<'status' | 'event', 'problem'>
   /**

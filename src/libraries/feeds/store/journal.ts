@@ -83,6 +83,16 @@ export class FileJournal implements Journal {
     })
   }
 
+  /** Deletes both files, the older first, so that a power cut brings back no earlier state. */
+  remove(): Promise<void> {
+    return this.#jobs.take(async () => {
+      const count = this.#count ?? 0
+      for (const each of [count, count + 1])
+        await this.#context.files.remove(journalFileOf(this.#name, each))
+      this.#count = 0
+    })
+  }
+
   /**
    * Call it when the feed's folder has vanished, so that the next save recreates the witness file.
    */

@@ -11,6 +11,7 @@ import {
 import { type Range, rangeAt, unite } from '../../../../protocol/feeds/ranges.ts'
 import { SEGMENTS_PER_LIMIT, segmentBytesOf } from '../../../../protocol/feeds/retention.ts'
 import { readStamp, writeStamp } from '../../../../protocol/feeds/segment.ts'
+import { parseJournalFile } from '../../../../protocol/feeds/storage.ts'
 import { type Lyre, type NodeClock, ResettableTimer, SerialQueue, UsageError } from '../../kit.ts'
 import { DiskFiles } from './disk-files.ts'
 import { createMemoryFiles } from './file-interface.ts'
@@ -115,6 +116,10 @@ class FileStore implements Store {
     return this.#now().time
   }
 
+  get stamp(): Stamp {
+    return this.#now()
+  }
+
   get isPinned(): boolean {
     return this.#logSet.isPinned
   }
@@ -215,6 +220,11 @@ class FileStore implements Store {
       this.#journals.get(name) ?? new FileJournal(name, { ...this.#context, checkOpen, syncLater })
     this.#journals.set(name, journal)
     return journal
+  }
+
+  async journalNames(): Promise<string[]> {
+    const files = await this.#context.files.list()
+    return [...new Set(files.flatMap((file) => parseJournalFile(file) ?? []))]
   }
 
   async sync(): Promise<void> {

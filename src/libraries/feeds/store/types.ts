@@ -1,6 +1,7 @@
 // The interface between a feed and its store.
 
 import type { Batch, Entry } from '../../../../protocol/feeds/batch.ts'
+import type { Stamp } from '../../../../protocol/feeds/entry-ages.ts'
 import type { EpochRange } from '../../../../protocol/feeds/epoch-ranges.ts'
 import type { Range } from '../../../../protocol/feeds/ranges.ts'
 
@@ -111,6 +112,8 @@ export interface Journal {
    * goes to `onProblem`.
    */
   saveLater(state: Uint8Array): void
+  /** Deletes the files. Call it after load() or save(). */
+  remove(): Promise<void>
 }
 
 /** The logs of one feed on one node. */
@@ -119,6 +122,8 @@ export interface Store {
   readonly bytesMax: number
   /** The folder's monotonic clock, which continues across restarts. See `Stamp`. */
   readonly time: number
+  /** The present moment. */
+  readonly stamp: Stamp
   /** Whether the oldest own entries have to stay, because they are unread. */
   readonly isPinned: boolean
   readonly limits: { readonly keepsUnread: boolean; readonly keepMs: number }
@@ -155,10 +160,12 @@ export interface Store {
    */
   epochRangeAt(logId: string, number: number): Promise<EpochRange | undefined>
   /**
-   * @param name lower-case letters, and not `clock`, `settings` or `tips`. The same name gives the
+   * @param name as in storage.md, and not `clock`, `settings` or `tips`. The same name gives the
    *   same object.
    */
   journal(name: string): Journal
+  /** The sorted names of the journals that have a file. */
+  journalNames(): Promise<string[]>
   /** Resolves when all earlier entries and states are synced. */
   sync(): Promise<void>
   /** Finishes what was begun, syncs, and closes all files. Later calls of the store reject. */
