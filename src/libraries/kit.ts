@@ -25,6 +25,7 @@ export { type Closable, closable, type Subscription, subscription } from '../bas
 export { copyOptions } from '../base/copy-options.ts'
 export { Credentials } from '../base/credentials.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/disk-helpers.ts'
+export { reserveOf } from '../base/disk-reserve.ts'
 export { noteHandlerFailure } from '../base/failure-observer.ts'
 export { jsonSchemaOf } from '../base/json-schema.ts'
 export { similarNames } from '../base/nearest-name.ts'

@@ -8,6 +8,7 @@ import type { LogSummary } from './store/types.ts'
 
 /** How often the writer checks whether its readers have caught up. */
 const CHECK_MS = 5_000
+const SUM_MS = 1_000
 const QUIET_MS = 3_600_000
 const NAMES_MAX = 5
 
@@ -22,7 +23,11 @@ export class BacklogWatch {
   }
 
   handleChange(): void {
-    if (!this.#timer.isSet && this.#context.store.endangered().length > 0) this.#check()
+    const { store } = this.#context
+    if (this.#timer.isSet) return
+    // Adding up the unread bytes of all logs takes too long for each entry.
+    if (store.sparesUnread) this.#timer.within(SUM_MS)
+    else if (store.endangered().length > 0) this.#check()
   }
 
   #check(): void {
@@ -34,7 +39,12 @@ export class BacklogWatch {
     }
 
     const subject = reports.feed
-    const text = `the feed ${subject} is at or near its limit, where it ${store.limits.keepsUnread ? 'refuses new' : 'deletes unread'} entries, and ${advice}`
+    const { keepsUnread, keepMs } = store.limits
+    const risk =
+      store.sparesUnread && !keepsUnread && !Number.isFinite(keepMs)
+        ? 'has many unread entries, which it deletes when its disk is nearly full'
+        : `is at or near its limit, where it ${keepsUnread ? 'refuses new' : 'deletes unread'} entries`
+    const text = `the feed ${subject} ${risk}, and ${advice}`
     scope.raise('feed-behind', text, { subject, topic: subject, quietMs: QUIET_MS })
     this.#timer.within(CHECK_MS)
   }

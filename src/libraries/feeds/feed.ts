@@ -140,6 +140,10 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#context.peerStates.expectedReaders.readOf(log)
   }
 
+  get knowsReader(): boolean {
+    return this.#context.peerStates.expectedReaders.names.size > 0
+  }
+
   /** See `FetchScheduler.watchUnread()`. Undefined while no read() runs. */
   watchUnread(): (() => string[]) | undefined {
     return this.#readLoop?.fetchDriver.scheduler.watchUnread()

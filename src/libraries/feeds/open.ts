@@ -71,6 +71,7 @@ async function open(
     origins: accessControl.origins,
     onChange: (logId) => feed?.handleChange(logId),
     readOf: (log) => feed?.readOf(log) ?? [],
+    knowsReader: () => feed?.knowsReader ?? false,
     onProblem: (problem) => reports.handleStoreProblem(problem),
   })
 

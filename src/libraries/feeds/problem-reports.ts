@@ -113,6 +113,11 @@ export class FeedReports {
       const text = `the disk is full at ${problem.bytes} bytes of the feed ${subject}, which has deleted its oldest entries: free the disk, or lower bytesMax (--max)`
       scope.emitWarning('feed-shrunk', text, { topic: subject, quietMs: DAY_MS })
       scope.lose('feed-shrunk', 1, () => text, { subject, severity: 'warning' })
+    } else if (problem.kind === 'crowded') {
+      const textOf = (sum: number): string =>
+        `the disk is nearly full, so the feed ${subject} has deleted ${sum} unread entries, the last of ${problem.writer}: start its readers, or free the disk`
+      scope.emitWarning('feed-dropped', textOf(problem.count), { topic: `${subject} disk` })
+      scope.lose('feed-dropped', problem.count, textOf, { subject, topic: 'disk' })
     } else if (problem.kind === 'dropped') {
       const textOf = (sum: number) =>
         `the feed ${subject} has no room for more writers, and has deleted ${sum} unread entries, the last of ${problem.writer}: start its readers, raise bytesMax (--max), or give each writer a state folder`

@@ -18,7 +18,8 @@ export interface FeedOptions<Value = unknown, Input = Value> {
   readonly schema?: StandardSchema<Input, Value> | undefined
   /**
    * How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. At
-   * least 64 KiB. Default: 64 MiB.
+   * least 64 KiB. Default: 64 MiB, but entries that a known reader lacks stay until the disk is
+   * nearly full.
    */
   readonly bytesMax?: number | undefined
   /**

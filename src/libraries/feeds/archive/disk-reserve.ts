@@ -2,11 +2,8 @@
 // Spec: storage.md.
 
 import type { FileSummary } from '../../../../protocol/feeds/archive-summary.ts'
-import { formatSize, type Scope, TimeFormat } from '../../kit.ts'
+import { formatSize, reserveOf, type Scope, TimeFormat } from '../../kit.ts'
 
-/** Leaves room for the system, and for a deploy with large packages. */
-const RESERVE_BYTES = 2 ** 30
-const RESERVE_SHARE_MAX = 1 / 4
 const DAY_MS = 86_400_000
 
 export class DiskReserve {
@@ -30,7 +27,7 @@ export class DiskReserve {
     const space = await disk.spaceOf?.(subject).catch(() => undefined)
     if (space === undefined || (await disk.whyVolatile?.(subject))) return undefined
 
-    const reserve = Math.min(RESERVE_BYTES, space.totalBytes * RESERVE_SHARE_MAX)
+    const reserve = reserveOf(space.totalBytes)
     const roomBytes = space.freeBytes - reserve
     const text = `the disk of ${subject} has ${formatSize(space.freeBytes)} free. Below ${formatSize(reserve)}, saveFeed() deletes its oldest entries for new ones: free the disk, move old files away, or choose bytesMax`
     if (roomBytes >= reserve) this.#scope.settle('archive-filling')

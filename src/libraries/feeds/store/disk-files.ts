@@ -160,6 +160,12 @@ export class DiskFiles implements Files {
     if (this.#latest?.name === name) this.#latest = undefined
   }
 
+  async space(): ReturnType<Files['space']> {
+    const { disk } = this.#lyre
+    const folder = await this.#findFolder()
+    return (await disk.whyVolatile?.(folder)) ? undefined : await disk.spaceOf?.(folder)
+  }
+
   async close(): Promise<void> {
     this.#latest = undefined
     for (const name of [...this.#open.keys()]) await this.#closeFile(name)

@@ -29,6 +29,8 @@ export interface Files {
   /** Syncs, if possible, what a killed process may have left unsynced. */
   settle(name: string): Promise<void>
   remove(name: string): Promise<void>
+  /** The space of the disk. Undefined if it is in memory, or if its space is unknown. */
+  space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number } | undefined>
   close(): Promise<void>
 }
 
@@ -46,6 +48,7 @@ export function createMemoryFiles(): Files {
     append: async (name, _, bytes) =>
       void files.set(name, (files.get(name) ?? new Writer()).bytes(bytes)),
     overwrite: async (name, bytes) => void files.set(name, new Writer().bytes(bytes)),
+    space: async () => undefined,
     unpad: async () => {},
     settle: async () => {},
     remove: async (name) => void files.delete(name),

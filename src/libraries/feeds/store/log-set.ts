@@ -5,9 +5,9 @@ import { SetMap } from '../../../../protocol/base/set-map.ts'
 import type { Batch } from '../../../../protocol/feeds/batch.ts'
 import { ageAt } from '../../../../protocol/feeds/entry-ages.ts'
 import { countOf, intersect, subtract } from '../../../../protocol/feeds/ranges.ts'
-import { bytesOnFullDisk, chooseVictim, LOGS_MAX } from '../../../../protocol/feeds/retention.ts'
+import { BYTES_DEFAULT, bytesOnFullDisk, chooseVictim, LOGS_MAX } from '../../../../protocol/feeds/retention.ts'
 import { bytesOfBatch, isNext } from '../../../../protocol/feeds/segment.ts'
-import { codeOf } from '../../kit.ts'
+import { codeOf, reserveOf } from '../../kit.ts'
 import { FeedFullError } from '../errors.ts'
 import { Log, type LogContext, type LogState, type Segment } from './log.ts'
 import { newestOf } from './segment-reader.ts'
@@ -20,7 +20,7 @@ const SAFE_SHARE = 3 / 4
 const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
 /** What a set of logs needs from its store. */
-export interface LogSetContext extends LogContext, Pick<StoreOptions, 'readOf' | 'origins'> {
+export interface LogSetContext extends LogContext, Pick<StoreOptions, 'readOf' | 'knowsReader' | 'origins'> {
   readonly feed: string
   readonly syncMs: number
   readonly drawName: () => string
@@ -38,6 +38,8 @@ export class LogSet {
   /** The logs that were written since their last flush(). */
   readonly #written = new Set<Log>()
   #charge = 0
+  /** The free space beyond twice the reserve. Undefined if it is unknown, or of no concern. */
+  #roomBytes: number | undefined
   /** For each own log, the last entry that is near `keepMs`. */
   readonly #agedUpTo = new WeakMap<Log, number>()
 
@@ -79,6 +81,25 @@ export class LogSet {
     )
   }
 
+  /** See `Store.sparesUnread`. */
+  get sparesUnread(): boolean {
+    return this.#roomBytes !== undefined && (this.#context.knowsReader?.() ?? false)
+  }
+
+  /** A store that has grown only by unread entries has never had a higher limit. */
+  get bytesMax(): number {
+    const { bytesMax, keepsUnread } = this.#context.limits
+    return this.sparesUnread && !keepsUnread ? BYTES_DEFAULT : bytesMax
+  }
+
+  /** Measures the disk if the store is near the default limit. A failure keeps the last result. */
+  async measure(): Promise<void> {
+    const { limits, files } = this.#context
+    if (limits.isChosen || this.#charge <= BYTES_DEFAULT / 2) return
+    const space = await files.space().catch(() => undefined)
+    if (space !== undefined) this.#roomBytes = space.freeBytes - 2 * reserveOf(space.totalBytes)
+  }
+
   get isPinned(): boolean {
     return this.ownLogs.some((log) => this.#isPinned(log))
   }
@@ -89,19 +110,21 @@ export class LogSet {
    */
   async add(source: Source, batches: readonly Batch[]): Promise<void> {
     const { feed, limits, segmentBytes, syncMs, drawName, now, onChange } = this.#context
-    const { bytesMax } = limits
+    const { bytesMax } = this
     const [batch] = batches as [Batch]
 
     const isContinued = ({ isOwn, tip }: Log) => isOwn === source.isOwn && tip && isNext(batch, tip)
     const known = this.of(source.origin).find(isContinued)
 
     const bytes = batches.reduce((sum, each) => sum + bytesOfBatch(each), 0)
-    await this.trim(bytesMax - Math.min(bytes, segmentBytes()), known)
+    await this.#makeRoom(bytesMax - Math.min(bytes, segmentBytes()), known)
+    // Unread copies do not give way while they are spared, so they must not block own entries.
+    const charge = (): number => (this.sparesUnread ? chargeOf(this.ownLogs) : this.#charge)
     const isFull = (): boolean =>
-      source.isOwn && limits.keepsUnread && this.#charge + bytes > bytesMax && this.isPinned
+      source.isOwn && limits.keepsUnread && charge() + bytes > bytesMax && this.isPinned
     // Trim again for the full size, because an entry can be larger than a segment, and there may
     // still be copies to evict.
-    if (isFull()) await this.trim(bytesMax - bytes, known)
+    if (isFull()) await this.#makeRoom(bytesMax - bytes, known)
     if (isFull()) {
       throw new FeedFullError(
         `the feed ${feed} is full of unread entries: start a reader with a state folder, or raise bytesMax (--max)`,
@@ -112,14 +135,53 @@ export class LogSet {
     const log = known ?? this.#create({ ...source, ...empty, id: drawName(), stamp: now() })
     const waiting = this.unsynced.reduce((sum, { unsyncedBytes }) => sum + unsyncedBytes, bytes)
     const mayWait = syncMs > 0 && waiting <= UNSYNCED_BYTES_MAX
+    const newest = log.segments.at(-1)
     await this.#retryOnFullDisk(log, bytes, () => log.add(source.writer, batches, mayWait))
     if (known === undefined) this.#list(log)
     if (log.unsyncedBytes > 0) this.#written.add(log)
 
     // Ignore a failed trim, because the batches are already stored. The next call reports the
     // failure.
-    await this.trim(bytesMax, log).catch(() => {})
+    const hasRolled = newest !== undefined && newest !== log.segments.at(-1)
+    if (hasRolled) await this.measure()
+    await this.#makeRoom(bytesMax, log).catch(() => {})
+    if (hasRolled) await this.#keepReserve().catch(() => {})
     onChange(log.id)
+  }
+
+  /** Like trim(), but it leaves the unread entries that are spared (storage.md 7.5). */
+  async #makeRoom(bytesMax: number, spared: Log | undefined): Promise<void> {
+    if (!this.sparesUnread) return await this.trim(bytesMax, spared)
+    for (const log of this.#charge > bytesMax ? this.#shrinkable() : []) {
+      const isRead = (): boolean => this.#countUnread(log, lastOfOldest(log)) === 0
+      while (this.#charge > bytesMax && log.segments.length > 1 && isRead()) await log.dropOldest()
+    }
+    await this.trim(Number.POSITIVE_INFINITY, spared)
+  }
+
+  /** Deletes one old segment for a new one, if the disk is nearly full (storage.md 7.6). */
+  async #keepReserve(): Promise<void> {
+    if (!this.sparesUnread || (this.#roomBytes ?? 0) > 0 || this.#charge <= this.bytesMax) return
+    const log = this.#shrinkable().find((one) => !this.#isPinned(one))
+    if (log === undefined) return
+    const count = this.#countUnread(log, lastOfOldest(log))
+    await log.dropOldest()
+    if (count > 0) this.#context.onProblem({ kind: 'crowded', writer: log.summary.writer, count })
+  }
+
+  /** The logs that have a finished segment, the largest first. */
+  #shrinkable(): Log[] {
+    const logs = this.logs.filter(({ segments }) => segments.length > 1)
+    return logs.sort((one, other) => other.charge - one.charge)
+  }
+
+  /** The size of the segments that have an unread entry. */
+  #unreadBytesOf({ segments, span, summary }: Log): number {
+    const unread = subtract(summary.ranges, this.#context.readOf(summary))
+    return segments.reduce((sum, { first, size }, index) => {
+      const end = segments[index + 1]?.first ?? span.last + 1
+      return unread.some((range) => range.first < end && range.last >= first) ? sum + size : sum
+    }, 0)
   }
 
   /** Writes and fsyncs the buffered bytes of a log. */
@@ -168,8 +230,15 @@ export class LogSet {
 
   /** See `Store.endangered()`. */
   endangered(): LogSummary[] {
-    const { bytesMax, keepMs } = this.#context.limits
+    const { keepMs, keepsUnread } = this.#context.limits
+    const { sparesUnread } = this
+    const spared = sparesUnread ? this.logs : []
+    const unreadBytes = spared.reduce((sum, log) => sum + this.#unreadBytesOf(log), 0)
+    if (unreadBytes > SAFE_SHARE * BYTES_DEFAULT) return spared.map(({ summary }) => summary)
+
+    const { bytesMax } = this
     const charge = this.#charge
+    const isNear = !sparesUnread || keepsUnread
     if (charge <= SAFE_SHARE * bytesMax && keepMs === Number.POSITIVE_INFINITY) return []
 
     return this.ownLogs.flatMap((log) => {
@@ -177,7 +246,7 @@ export class LogSet {
       let excess = log.charge - SAFE_SHARE * Math.max(bytesMax / 2, bytesMax - charge + log.charge)
       let last = this.#agedUpTo.get(log) ?? 0
       for (const segment of log.segments) {
-        if (excess <= 0) break
+        if (excess <= 0 || !isNear) break
         excess -= segment.size
         last = Math.max(last, log.endOf(segment) - 1)
       }
@@ -264,6 +333,10 @@ export class LogSet {
       await write()
     }
   }
+}
+
+function chargeOf(logs: readonly Log[]): number {
+  return logs.reduce((sum, { charge }) => sum + charge, 0)
 }
 
 function lastOfOldest(log: Log): number {

@@ -109,7 +109,11 @@ class FileStore implements Store {
   }
 
   get bytesMax(): number {
-    return this.#limits.bytesMax
+    return this.#logSet.bytesMax
+  }
+
+  get sparesUnread(): boolean {
+    return this.#logSet.sparesUnread
   }
 
   get time(): number {
@@ -149,6 +153,7 @@ class FileStore implements Store {
       context.onProblem({ kind: 'damage', text })
     }
     await this.#saveLimits()
+    await this.#logSet.measure()
     if (this.#limits.isChosen) {
       await this.#attempt('delete old entries', () => this.#logSet.trim(this.bytesMax))
     }

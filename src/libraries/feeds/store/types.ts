@@ -15,6 +15,8 @@ export type StoreProblem =
   | { readonly kind: 'mended'; readonly action: string }
   /** The disk is full, and the store has deleted entries to free space. */
   | { readonly kind: 'shrunk'; readonly bytes: number }
+  /** The disk is nearly full, so a new segment has replaced one with unread entries. */
+  | { readonly kind: 'crowded'; readonly writer: string; readonly count: number }
   /** A log with unread entries was deleted entirely, so no reader will get a gap for them. */
   | { readonly kind: 'dropped'; readonly writer: string; readonly count: number }
 
@@ -51,6 +53,8 @@ export interface StoreOptions extends GivenLimits {
   readonly onProblem: (problem: StoreProblem) => void
   /** Returns the entry numbers of a log that all its readers have finished. */
   readonly readOf: (log: LogSummary) => readonly Range[]
+  /** Whether any reader is expected. Default: none is. */
+  readonly knowsReader?: (() => boolean) | undefined
   /** Creates and recognizes the origins that this node may append to. Default: any origin. */
   readonly origins?: OwnOrigins | undefined
 }
@@ -127,7 +131,9 @@ export interface Store {
   /** Whether the oldest own entries have to stay, because they are unread. */
   readonly isPinned: boolean
   readonly limits: { readonly keepsUnread: boolean; readonly keepMs: number }
-  /** The own logs that are near a limit, with only the entries that it would delete next. */
+  /** Whether unread entries stay beyond the default limit (storage.md 7.5). */
+  readonly sparesUnread: boolean
+  /** The logs that are near a limit, with only the entries that it would delete next. */
   endangered(): LogSummary[]
   /** The summaries of all logs. A summary keeps its object identity until its log changes. */
   logs(): readonly LogSummary[]

@@ -27,6 +27,8 @@ export class Machine {
   intercept = (..._) => {}
   /** Is awaited when a file is deleted, before the store hears of that. */
   afterRemoval = (): unknown => undefined
+  /** Replaces that of the disk. */
+  spaceOf = undefined
 
   constructor(seed = 1) {
     this.simulation = new Simulation({ seed })
@@ -46,7 +48,7 @@ export class Machine {
   async open({ name = 'farm', ...options } = {}) {
     const { lyre } = this
     const rm = (...args) => lyre.disk.rm(...args).then(() => this.afterRemoval())
-    const disk = { ...lyre.disk, rm, open: (...args) => this.#openFile(lyre.disk, args) }
+    const disk = { ...lyre.disk, rm, spaceOf: this.spaceOf ?? lyre.disk.spaceOf, open: (...args) => this.#openFile(lyre.disk, args) }
     const node = {
       name: lyre.name,
       clock: lyre.clock,

@@ -1,0 +1,30 @@
+/** What the default limit of a store deletes. */
+
+import t from 'tap'
+import { Machine } from './machine.ts'
+
+const MIB = 2 ** 20
+const photos = (count) => Array(count).fill('x'.repeat(250_000))
+
+t.test('unread entries stay until the disk is nearly full (storage.md 7.5, 7.6)', async (t) => {
+  const machine = new Machine()
+  const space = { freeBytes: 3_000 * MIB, totalBytes: 8_000 * MIB }
+  machine.spaceOf = async () => space
+  const options = { knowsReader: () => true }
+  let store = await machine.open(options)
+  await machine.append(...photos(190))
+  t.same(store.endangered(), [])
+  await machine.append(...photos(100))
+  t.same([store.logs()[0].ranges, store.endangered().length], [[{ first: 1, last: 290 }], 1])
+
+  space.freeBytes = 2_000 * MIB
+  store = await machine.reopen(options)
+  const [{ bytes }] = store.logs()
+  await machine.append(...photos(40))
+  t.ok(Math.abs(store.logs()[0].bytes - bytes) < 8 * MIB)
+  t.match(machine.problems[0], { kind: 'crowded', writer: 'pi' })
+
+  machine.read = [{ first: 1, last: 330 }]
+  await machine.append('one more')
+  t.ok(store.logs()[0].bytes <= 64 * MIB, 'read entries go down to the default')
+})
