@@ -165,7 +165,17 @@ function jsonOf(
   feed: string,
   { id, writer, to, writtenAt, ageMs, isRevoked, isLate, value }: FeedEntry,
 ): string {
-  const entry = { feed, id, writer, to, writtenAt, ageMs, isRevoked, isLate, value: valueToJson(value) }
+  const entry = {
+    feed,
+    id,
+    writer,
+    to,
+    writtenAt,
+    ageMs,
+    isRevoked,
+    isLate,
+    value: valueToJson(value),
+  }
   return formatLine({ event: 'entry', time: Date.now(), ...entry })
 }
 

@@ -162,7 +162,9 @@ export class AsideStore {
     return this.#jobs.take(async () => {
       for (const page of new Set([...keys].flatMap((key) => this.#places.get(key) ?? []))) {
         const before = await this.#read(page)
-        const after = before.flatMap((entry) => (keys.has(keyOfAside(entry)) ? change(entry) : entry))
+        const after = before.flatMap((entry) =>
+          keys.has(keyOfAside(entry)) ? change(entry) : entry,
+        )
         await this.#write(page, after)
         const kept = new Set(after.map(keyOfAside))
         for (const key of before.map(keyOfAside)) if (!kept.has(key)) this.#places.delete(key)

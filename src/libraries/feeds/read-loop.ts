@@ -272,13 +272,10 @@ export class ReadLoop {
   }
 
   async #deliverLate(entry: FeedEntry, { origin, batch }: AsideEntry): Promise<void> {
-    const { clock, reports } = this.#context
-    if (clock.now() >= this.#yieldAt) await this.#yieldToEventLoop()
+    if (this.#context.clock.now() >= this.#yieldAt) await this.#yieldToEventLoop()
     await this.#call(entry)
     this.#running = undefined
-    reports.entries.read++
-    noteDone('entries', reports.feed)
-    this.#handledAt = clock.now()
+    this.#countHandled()
     this.#position.handleLate(origin, batch.epoch, batch.first)
     this.#file?.saveSoon()
   }
@@ -312,7 +309,8 @@ export class ReadLoop {
     // Run the puller first, because its own timer may be due at the same instant.
     fetchDriver.proceed()
     if (clock.now() < idleAt) timer.set(idleAt)
-    else if (!this.#isReplayed || fetchDriver.scheduler.isBusy(clock.uptime())) timer.within(BUSY_MS)
+    else if (!this.#isReplayed || fetchDriver.scheduler.isBusy(clock.uptime()))
+      timer.within(BUSY_MS)
     else {
       const doubt = this.#doubt
       if (doubt !== undefined) this.#context.reports.handleUnanswered(doubt)
@@ -392,13 +390,9 @@ export class ReadLoop {
           const { to } = entry
           const isDue = this.#isDue(delivery, batch, entry, number, former)
           const key = this.#late && keyOfEntry(origin, batch.epoch, number)
-          if (key !== undefined && this.#late?.wasDelivered(key)) {
-            finish({ first: number, last: number }, false)
-            this.#file?.saveSoon()
-            continue
-          }
-          if (to === links.self.name && rangeAt(delivered, number)) {
-            this.#predecessors.handleSkip()
+          const isOfPredecessor = to === links.self.name && rangeAt(delivered, number) !== undefined
+          if (isOfPredecessor || (key !== undefined && this.#late?.wasDelivered(key))) {
+            if (isOfPredecessor) this.#predecessors.handleSkip()
             finish({ first: number, last: number }, false)
             this.#file?.saveSoon()
             continue
@@ -409,9 +403,14 @@ export class ReadLoop {
           if (isDue && inBulk === undefined) {
             const found = this.#entryOf(delivery, batch, entry, number, now - measuredAt)
             if (found !== undefined && 'failure' in found) {
-              const age = { ...batch.age, ms: Math.max(0, Math.round(batch.age.ms + now - measuredAt)) }
+              const age = {
+                ...batch.age,
+                ms: Math.max(0, Math.round(batch.age.ms + now - measuredAt)),
+              }
               const single = { ...batch, first: number, entries: [entry], age }
-              this.#refuse(remote, single, found, () => finish({ first: number, last: number }, true))
+              this.#refuse(remote, single, found, () =>
+                finish({ first: number, last: number }, true),
+              )
               continue
             }
             if (found && this.#late?.isUnsaved && !(await this.#saveAside())) return false
@@ -424,11 +423,8 @@ export class ReadLoop {
             if (given !== undefined && key !== undefined) this.#late?.handleDone(key)
           }
 
-          if (given !== undefined) {
-            reports.entries.read++
-            noteDone('entries', reports.feed)
-            this.#handledAt = clock.now()
-          } else if (isDue) this.#handleUseless(remote, number)
+          if (given !== undefined) this.#countHandled()
+          else if (isDue) this.#handleUseless(remote, number)
 
           const isForOther = to !== undefined && to !== links.self.name
           if (isForOther) this.#skip(to)
@@ -469,6 +465,13 @@ export class ReadLoop {
     if (age === undefined || !batch.entries.some(({ to }) => to === name)) return false
     if (isOlder(batch, arrivedAt, this.#startPosition.startAt)) return false
     return !age.markIfNew(remote.log.origin, epochRanges, batch, measuredAt)
+  }
+
+  #countHandled(): void {
+    const { clock, reports } = this.#context
+    reports.entries.read++
+    noteDone('entries', reports.feed)
+    this.#handledAt = clock.now()
   }
 
   #skip(to: string): void {

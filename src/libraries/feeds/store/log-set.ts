@@ -5,7 +5,12 @@ import { SetMap } from '../../../../protocol/base/set-map.ts'
 import type { Batch } from '../../../../protocol/feeds/batch.ts'
 import { ageAt } from '../../../../protocol/feeds/entry-ages.ts'
 import { countOf, intersect, subtract } from '../../../../protocol/feeds/ranges.ts'
-import { BYTES_DEFAULT, bytesOnFullDisk, chooseVictim, LOGS_MAX } from '../../../../protocol/feeds/retention.ts'
+import {
+  BYTES_DEFAULT,
+  bytesOnFullDisk,
+  chooseVictim,
+  LOGS_MAX,
+} from '../../../../protocol/feeds/retention.ts'
 import { bytesOfBatch, isNext } from '../../../../protocol/feeds/segment.ts'
 import { codeOf, reserveOf } from '../../kit.ts'
 import { FeedFullError } from '../errors.ts'
@@ -20,7 +25,9 @@ const SAFE_SHARE = 3 / 4
 const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
 /** What a set of logs needs from its store. */
-export interface LogSetContext extends LogContext, Pick<StoreOptions, 'readOf' | 'knowsReader' | 'origins'> {
+export interface LogSetContext
+  extends LogContext,
+    Pick<StoreOptions, 'readOf' | 'knowsReader' | 'origins'> {
   readonly feed: string
   readonly syncMs: number
   readonly drawName: () => string

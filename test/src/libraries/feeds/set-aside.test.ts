@@ -36,9 +36,17 @@ t.test('a refused entry counts as fetched, and comes once when it is valid', asy
   await farm.run(1_000)
   t.same(await readAgain(farm, STRICT), [])
   t.same(await readAgain(farm, {}, { peek: true }), [])
-  t.same(await readAgain(farm), [['a', true], ['c', true]])
+  t.same(await readAgain(farm), [
+    ['a', true],
+    ['c', true],
+  ])
   t.same(await readAgain(farm), [])
-  t.notOk(farm.disk('robot').paths().some((path) => path.includes('aside')))
+  t.notOk(
+    farm
+      .disk('robot')
+      .paths()
+      .some((path) => path.includes('aside')),
+  )
 })
 
 t.test('a reader that begins now neither sets aside nor confirms', async (t) => {
@@ -64,7 +72,10 @@ t.test('a late entry stays if its handler throws, and a rewind does not double i
   await t.rejects(farm.until(feed.read(({ value }) => value.toFixed())), TypeError)
   await stop()
   await farm.open('cron')
-  t.same(await readAgain(farm, {}, { from: 'start' }), [['a', true], [1, undefined]])
+  t.same(await readAgain(farm, {}, { from: 'start' }), [
+    ['a', true],
+    [1, undefined],
+  ])
 })
 
 t.test('the sample of these files opens', async (t) => {
@@ -75,6 +86,9 @@ t.test('the sample of these files opens', async (t) => {
   const entries = await farm.until(feed.listSetAside())
   t.same(
     entries.map(({ value, writer, needsRelease }) => [value, writer, needsRelease]),
-    [['friday', 'cron', false], ['open', 'cron', true]],
+    [
+      ['friday', 'cron', false],
+      ['open', 'cron', true],
+    ],
   )
 })

@@ -48,7 +48,12 @@ export class Machine {
   async open({ name = 'farm', ...options } = {}) {
     const { lyre } = this
     const rm = (...args) => lyre.disk.rm(...args).then(() => this.afterRemoval())
-    const disk = { ...lyre.disk, rm, spaceOf: this.spaceOf ?? lyre.disk.spaceOf, open: (...args) => this.#openFile(lyre.disk, args) }
+    const disk = {
+      ...lyre.disk,
+      rm,
+      spaceOf: this.spaceOf ?? lyre.disk.spaceOf,
+      open: (...args) => this.#openFile(lyre.disk, args),
+    }
     const node = {
       name: lyre.name,
       clock: lyre.clock,
