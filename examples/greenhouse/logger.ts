@@ -9,6 +9,5 @@ const feed = await openFeed<Reading>(lyre, 'readings')
 // A round runs until the disk fails. Then the next one tries again.
 void lyre.every(10_000, async ({ signal }) => {
   const to = await lyre.stateFolder('readings')
-  // With orderWaitMs, new readings do not wait for older ones that only an offline sensor has.
-  await saveFeed(lyre, feed, { to, serve: true, orderWaitMs: 10_000, signal })
+  await saveFeed(lyre, feed, { to, serve: true, signal })
 })

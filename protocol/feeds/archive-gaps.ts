@@ -37,6 +37,8 @@ export interface ArchiveOutline {
   readonly recorded: readonly SavedGap[]
   /** The writers with entries for other readers, whose numbers are missing for that reason. */
   readonly addressing: readonly string[]
+  /** How many of these numbers of a writer are in the files of invalid entries. */
+  readonly countInvalid?: ((writer: string, numbers: Range) => number) | undefined
 }
 
 /** The writers whose newest entries the logger lacks. `all`: it does not read its feed now. */
@@ -49,13 +51,15 @@ interface Break {
   readonly before: Placed | undefined
   readonly after: Placed
   readonly count: number
+  /** The missing numbers are among these. */
+  readonly numbers: Range
   readonly times: readonly number[]
   /** False if the numbers may just begin here, as after `from: 'now'` or a new name. */
   readonly isCertain: boolean
 }
 
 export function findGaps(outline: ArchiveOutline): ArchiveGap[] {
-  const { files, used, recorded, addressing } = outline
+  const { files, used, recorded, addressing, countInvalid } = outline
   const writers = new Map<string, Placed[]>()
   for (const { number, stretches } of files) {
     for (const stretch of stretches) {
@@ -63,7 +67,11 @@ export function findGaps(outline: ArchiveOutline): ArchiveGap[] {
       writers.get(stretch.writer)?.push({ ...stretch, file: number })
     }
   }
-  const breaks = [...writers.values()].flatMap(breaksOf)
+  const breaks = [...writers.values()].flatMap(breaksOf).flatMap((one) => {
+    const invalidCount = countInvalid?.(one.after.writer, one.numbers) ?? 0
+    const count = one.count - invalidCount
+    return invalidCount > 0 && count <= 0 ? [] : { ...one, count }
+  })
   const gaps: ArchiveGap[] = []
 
   const present = unite(files.map(({ number }) => ({ first: number, last: number })))
@@ -141,6 +149,7 @@ function breaksOf(stretches: readonly Placed[]): Break[] {
         before: after,
         after,
         count: lackingCount,
+        numbers: after,
         times: [firstAt, lastAt],
         isCertain: true,
       })
@@ -156,7 +165,8 @@ function breaksOf(stretches: readonly Placed[]): Break[] {
       before = next
     const known = before && before.last < first ? before.last : 0
     const times = [before?.lastAt ?? -ENDLESS, firstAt]
-    breaks.push({ before, after, count: first - 1 - known, times, isCertain: known > 0 })
+    const numbers = { first: known + 1, last: first - 1 }
+    breaks.push({ before, after, count: first - 1 - known, numbers, times, isCertain: known > 0 })
   }
   return breaks
 }

@@ -26,6 +26,8 @@ export interface SavedEntry<Value = unknown> {
   /** Its age at `savedAt`. Undefined if a machine has rebooted while it held the entry. */
   readonly ageMs?: number | undefined
   readonly isRevoked?: true | undefined
+  /** Set if the logger's schema has refused it. Only `invalid: 'show'` exports such entries. */
+  readonly isInvalid?: true | undefined
   /** Bytes are `{ base64 }`. */
   readonly value: Value
 }

@@ -1,11 +1,8 @@
-// The entries that a logger has refused. The numbers in its files show them only between two saved
-// entries. Spec: storage.md, section 10.
+// The entries that a logger of release 0.11 has refused. The numbers in its files show them only
+// between two saved entries. Spec: storage.md, section 10.
 
 import type { ArchiveGap, ArchiveOutline } from './archive-gaps.ts'
-import { fieldsOf } from './archive-lines.ts'
-
-/** Writers with `memory` begin a new run at each start, so the oldest runs have to go. */
-const RUNS_MAX = 256
+import { fieldsOf, TOLERANCE_MS } from './archive-lines.ts'
 
 /** Refused entries of one writer with consecutive numbers. */
 export interface RefusedRun {
@@ -18,32 +15,6 @@ export interface RefusedRun {
   readonly lastAt: number
 }
 
-/**
- * Joins a run with those that it continues or repeats.
- * @param parent the epoch before that of `added`.
- */
-export function withRun(
-  runs: readonly RefusedRun[],
-  added: RefusedRun,
-  parent: string | undefined,
-): RefusedRun[] {
-  const isJoined = ({ writer, epoch, first, last }: RefusedRun): boolean =>
-    writer === added.writer &&
-    (epoch === added.epoch || epoch === parent) &&
-    first <= added.last &&
-    last >= added.first - 1
-
-  const joined = [...runs.filter(isJoined), added]
-  const run = {
-    ...added,
-    first: Math.min(...joined.map(({ first }) => first)),
-    last: Math.max(...joined.map(({ last }) => last)),
-    firstAt: Math.min(...joined.map(({ firstAt }) => firstAt)),
-    lastAt: Math.max(...joined.map(({ lastAt }) => lastAt)),
-  }
-  return [...runs.filter((one) => !isJoined(one)), run].slice(-RUNS_MAX)
-}
-
 /** @returns undefined if the line is damaged. */
 export function readRunLine(line: string): RefusedRun | undefined {
   const run = fieldsOf<RefusedRun>(line)
@@ -54,7 +25,7 @@ export function readRunLine(line: string): RefusedRun | undefined {
 
 /** @param found the gaps that the numbers in the files show. Their runs are not named again. */
 export function refusedGaps(
-  { files }: ArchiveOutline,
+  { files, countInvalid }: ArchiveOutline,
   runs: readonly RefusedRun[],
   found: readonly ArchiveGap[],
 ): ArchiveGap[] {
@@ -66,8 +37,20 @@ export function refusedGaps(
         gap.writer === writer && since <= lastAt && until >= firstAt,
     )
 
+  // A logger that has read its feed again has saved the run after all.
+  const isSaved = ({ writer, epoch, first, last, lastAt }: RefusedRun): boolean =>
+    countInvalid?.(writer, { first, last }) === last - first + 1 ||
+    stretches.some(
+      (one) =>
+        one.writer === writer &&
+        one.first <= last &&
+        one.last >= last &&
+        (one.epoch === epoch ||
+          (one.firstAt <= lastAt + TOLERANCE_MS && one.lastAt >= lastAt - TOLERANCE_MS)),
+    )
+
   return runs
-    .filter((run) => !isFound(run))
+    .filter((run) => !isFound(run) && !isSaved(run))
     .map(({ writer, first, last, firstAt, lastAt }) => ({
       cause: 'unsaved',
       isRefused: true,

@@ -101,6 +101,7 @@ function quarterOf(time: number): number {
   return Math.floor(time / QUARTER_MS)
 }
 
-function headOf({ time, writer, writtenAt, savedAt, ageMs, isRevoked }: EntryHead): EntryHead {
-  return { time, writer, writtenAt, savedAt, ageMs, isRevoked }
+function headOf(entry: EntryHead): EntryHead {
+  const { time, writer, writtenAt, savedAt, ageMs, isRevoked, isInvalid } = entry
+  return { time, writer, writtenAt, savedAt, ageMs, isRevoked, ...(isInvalid && { isInvalid }) }
 }

@@ -34,6 +34,7 @@ interface ExportSettings extends NodeSettings {
   readonly since?: number
   readonly until?: number
   readonly every?: 'hour' | 'day' | 'month'
+  readonly invalid?: 'show' | 'skip'
   readonly output?: string
   readonly titles?: true
   readonly peer?: string
@@ -58,6 +59,12 @@ export function declareExport(subcommand: Subcommand): void {
         'hour',
         'day',
         'month',
+      ]),
+    )
+    .addOption(
+      new Option('--invalid <action>', "entries that the logger's schema has refused").choices([
+        'show',
+        'skip',
       ]),
     )
     .option('--output <file>', 'write a file: .csv, .ndjson or .xlsx', parseOutput)
@@ -137,7 +144,7 @@ function parseOutput(path: string): string {
 async function print(
   lyre: Lyre,
   { output, errors, signal, printJson, warn }: VisitHooks & Pick<ProcessIo, 'errors'>,
-  { since, until, every, json, titles, output: path }: ExportSettings,
+  { since, until, every, invalid, json, titles, output: path }: ExportSettings,
   source: ExportFeedOptions,
 ): Promise<number> {
   const gaps: ExportGap[] = []
@@ -147,6 +154,7 @@ async function print(
     since,
     until,
     every,
+    invalid,
     signal,
     onGap: (gap) => gaps.push(gap),
     onCoverage: (coverage) => coverages.push(coverage),

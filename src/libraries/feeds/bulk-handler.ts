@@ -2,12 +2,10 @@
 
 import type { FeedEntry } from './types.ts'
 
-/** An entry that is not JSON, or that the reader's schema refuses. */
-export interface RefusedEntry extends Pick<FeedEntry, 'writer' | 'writtenAt' | 'ageMs'> {
-  readonly epoch: string
-  /** The epoch before `epoch`. */
-  readonly parent: string | undefined
-  readonly number: number
+/** An entry as a logger gets it. */
+export interface ArchivedEntry extends FeedEntry {
+  /** Set if it is not JSON, or the schema refuses it. Its value is then as it was written. */
+  readonly isInvalid?: true
 }
 
 /**
@@ -16,9 +14,8 @@ export interface RefusedEntry extends Pick<FeedEntry, 'writer' | 'writtenAt' | '
  * @param addressing the writers whose entries for other readers were left out.
  */
 export type BulkHandler = (
-  entries: readonly FeedEntry[],
+  entries: readonly ArchivedEntry[],
   addressing?: readonly string[],
-  refused?: readonly RefusedEntry[],
 ) => Promise<void>
 
 const bulkHandlers = new WeakMap<object, BulkHandler>()

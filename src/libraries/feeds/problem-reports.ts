@@ -3,31 +3,27 @@
 import { isObject } from '../../../protocol/base/plain-data.ts'
 import {
   formatSize,
-  jsonSchemaOf,
-  type KeyValidators,
   type MetricSource,
   quoted,
   type ResettableTimer,
   type Scope,
   type StallDetector,
-  sanitize,
   UsageError,
   usageWarningsOf,
 } from '../kit.ts'
 import { ASIDE_BYTES_MAX } from './aside-store.ts'
 import { FeedFullError } from './errors.ts'
-import { RemovedFields } from './removed-fields.ts'
 import type { StoreProblem } from './store/types.ts'
 import type { FeedEntry, FeedGap, FeedStatus } from './types.ts'
 
 /** How often a full feed checks whether its readers have caught up enough to free space. */
 const FULL_CHECK_MS = 5_000
 const DAY_MS = 86_400_000
-const NAME_LENGTH_MAX = 100
 
 /** What a reader does with the entries that its schema refuses. */
 const FATES = {
   skipped: 'skips',
+  saved: 'saves in the files invalid-*.ndjson',
   'set-aside': 'sets aside',
   'no-room': `has set aside ${formatSize(ASIDE_BYTES_MAX)}, and so skips`,
 } as const
@@ -47,7 +43,6 @@ export class FeedReports {
   readonly #appends: StallDetector
   readonly #scope: Scope
   #refusedCount = 0
-  #removedFields: RemovedFields | undefined
 
   constructor(scope: Scope, feed: string) {
     this.#scope = scope
@@ -171,16 +166,6 @@ export class FeedReports {
     this.#scope.emitWarning('stop-hook-failed', text)
   }
 
-  /** Warns of the fields that a logger's schema removes, once over all its rounds of reading. */
-  watchFields(validators: KeyValidators | undefined): RemovedFields | undefined {
-    if (validators === undefined) return undefined
-    this.#removedFields ??= new RemovedFields(jsonSchemaOf(validators.declaredFor('*')), (name) => {
-      const text = `the logger of the feed ${this.feed} does not save the field ${sanitize(name, NAME_LENGTH_MAX)}, because its schema does not name it: add the field, or keep all fields with z.looseObject()`
-      this.#scope.emitWarning('feed-field-removed', text)
-    })
-    return this.#removedFields
-  }
-
   handleFailedEntry({ id, writer }: FeedEntry, error: unknown): void {
     // `lyre feed read` ends its reading with a symbol.
     if (typeof error === 'symbol') return
@@ -253,11 +238,11 @@ export class FeedReports {
 
   /** The reader's `schema` has refused an entry. */
   handleInvalid(writer: string, failure: string, fate: InvalidFate): void {
-    const advice = fate === 'skipped' ? '' : `. ${this.#asideAdvice}`
+    const advice = fate === 'skipped' || fate === 'saved' ? '' : `. ${this.#asideAdvice}`
     const textOf = (sum: number): string =>
       `the reader of the feed ${this.feed} ${FATES[fate]} entries of ${writer} that its schema refuses, ${sum} so far: ${failure}${advice}`
     const topic = `${this.feed} ${writer} ${fate}`
-    this.entries.missed++
+    if (fate !== 'saved') this.entries.missed++
     this.#scope.emitWarning('feed-invalid', textOf(1), { topic })
     this.#scope.lose('feed-invalid', 1, textOf, { subject: this.feed, topic })
   }

@@ -25,16 +25,23 @@ import type { Position } from '../../../protocol/feeds/read-position.ts'
 import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
-import { awaitAnswers, doubtOf, noteDone, ResettableTimer, UsageError } from '../kit.ts'
+import {
+  awaitAnswers,
+  doubtOf,
+  jsonSchemaOf,
+  noteDone,
+  ResettableTimer,
+  UsageError,
+} from '../kit.ts'
+import { archivedValueOf } from './archived-value.ts'
 import { type AsideStore, keyOfEntry } from './aside-store.ts'
-import { bulkOf, type RefusedEntry } from './bulk-handler.ts'
+import { type ArchivedEntry, bulkOf } from './bulk-handler.ts'
 import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
 import { FetchDriver } from './fetch-driver.ts'
 import { LateEntries } from './late-entries.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
 import { type EarlierProgress, Predecessors } from './predecessors.ts'
-import type { RemovedFields } from './removed-fields.ts'
 import { StartPosition, skipToTail } from './start-position.ts'
 import type { FeedEntry, FeedGap, FeedWithheld } from './types.ts'
 import { WithheldEntries } from './withheld-entries.ts'
@@ -89,8 +96,9 @@ export class ReadLoop {
   /** Undefined if this reader neither sets entries aside nor delivers them late. */
   readonly #late: LateEntries | undefined
   #isReplayed = false
-  /** Only a logger with a schema has it. Other readers get what their schema asks for. */
-  readonly #removedFields: RemovedFields | undefined
+  readonly #isArchive: boolean
+  /** The schema of a logger, as JSON Schema. */
+  readonly #archiveSchema: unknown
   /**
    * Entries for this reader that were skipped as expired or unreadable. They are still reported as
    * fetched.
@@ -126,9 +134,9 @@ export class ReadLoop {
     this.#context = context
     this.#file = peek ? undefined : file
     this.#file?.use()
-    this.#removedFields = isArchive
-      ? context.reports.watchFields(context.settings.validators)
-      : undefined
+    this.#isArchive = isArchive
+    const schema = isArchive ? context.settings.validators?.declaredFor('*') : undefined
+    this.#archiveSchema = jsonSchemaOf(schema)
     if (!peek && (isArchive || from === 'start')) file.age = undefined
     const bookmark = peek ? new Bookmark(file.bookmark.saved) : file.bookmark
     const position = bookmark.use(links.self.key)
@@ -388,12 +396,13 @@ export class ReadLoop {
           const number = batch.first + index
           if (rangeAt(remote.finished, number)) continue
           const { to } = entry
+          const range = { first: number, last: number }
           const isDue = this.#isDue(delivery, batch, entry, number, former)
           const key = this.#late && keyOfEntry(origin, batch.epoch, number)
           const isOfPredecessor = to === links.self.name && rangeAt(delivered, number) !== undefined
           if (isOfPredecessor || (key !== undefined && this.#late?.wasDelivered(key))) {
             if (isOfPredecessor) this.#predecessors.handleSkip()
-            finish({ first: number, last: number }, false)
+            finish(range, false)
             this.#file?.saveSoon()
             continue
           }
@@ -408,9 +417,7 @@ export class ReadLoop {
                 ms: Math.max(0, Math.round(batch.age.ms + now - measuredAt)),
               }
               const single = { ...batch, first: number, entries: [entry], age }
-              this.#refuse(remote, single, found, () =>
-                finish({ first: number, last: number }, true),
-              )
+              this.#refuse(remote, single, found, () => finish(range, true))
               continue
             }
             if (found && this.#late?.isUnsaved && !(await this.#saveAside())) return false
@@ -429,7 +436,7 @@ export class ReadLoop {
           const isForOther = to !== undefined && to !== links.self.name
           if (isForOther) this.#skip(to)
           const wasHandled = to === undefined && rangeAt(handled, number) !== undefined
-          finish({ first: number, last: number }, !(given || isForOther || wasHandled))
+          finish(range, !(given || isForOther || wasHandled))
           if (isDue && to !== undefined && inBulk === undefined) await this.#file?.save()
           else this.#file?.saveSoon()
         }
@@ -513,7 +520,6 @@ export class ReadLoop {
     const agedMs = this.#context.clock.uptime() - delivery.measuredAt
     const entries = new Map<number, FeedEntry>()
     const addressing = new Set<string>()
-    const refused: RefusedEntry[] = []
     for (const { epochRanges, batches } of runsOf(delivery)) {
       const former = finishedIn(formerBranchPositions, epochRanges)
       for (const batch of batches) {
@@ -523,16 +529,12 @@ export class ReadLoop {
           if (entry.to !== undefined && entry.to !== this.#context.links.self.name)
             addressing.add(batch.writer ?? delivery.remote.log.writer)
           if (!this.#isDue(delivery, batch, entry, number, former)) continue
-          const given = this.#entryOf(delivery, batch, entry, number, agedMs, refused)
-          if (given === undefined) continue
-          if ('failure' in given) {
-            const { writer = delivery.remote.log.writer } = batch
-            this.#context.reports.handleInvalid(writer, given.failure, 'skipped')
-          } else entries.set(number, given)
+          const given = this.#entryOf(delivery, batch, entry, number, agedMs)
+          if (given !== undefined && !('failure' in given)) entries.set(number, given)
         }
       }
     }
-    await bulk([...entries.values()], [...addressing], refused)
+    await bulk([...entries.values()], [...addressing])
     return entries
   }
 
@@ -550,17 +552,15 @@ export class ReadLoop {
 
   /**
    * Undefined if the entry has expired, or is unreadable or withheld.
-   * @param refused gets the entry if it is unreadable or invalid.
    * @throws UsageError if the validator fails.
    */
   #entryOf(
     { remote }: Delivery,
-    { epoch, parent, writtenAt, age, writer = remote.log.writer }: Batch,
+    { epoch, writtenAt, age, writer = remote.log.writer }: Batch,
     entry: Entry,
     number: number,
     agedMs: number,
-    refused?: RefusedEntry[],
-  ): FeedEntry | Invalid | undefined {
+  ): ArchivedEntry | Invalid | undefined {
     const { reports, accessControl } = this.#context
     const { to, expiresMs } = entry
     const ageMs = age.isExact ? Math.round(age.ms + agedMs) : undefined
@@ -575,21 +575,27 @@ export class ReadLoop {
       return undefined
     }
 
+    const id = formatId({ epoch, number, to })
+    const head = { id, writer, to, writtenAt, ageMs }
+    const entryWith = (value: unknown): FeedEntry =>
+      revoked === undefined ? { ...head, value } : { ...head, value, isRevoked: true }
     const value = valueOfEntry(entry)
     if (value === undefined) {
       reports.refuse(writer, 'an entry is not JSON')
-      refused?.push({ writer, epoch, parent, number, writtenAt, ageMs })
-      return undefined
+      if (!this.#isArchive) return undefined
+      return { ...entryWith(new Uint8Array(entry.value)), isInvalid: true }
     }
-    const id = formatId({ epoch, number, to })
-    const valid = this.#context.settings.validators?.validate(`the entry ${id}`, value) ?? { value }
-    if ('value' in valid) {
-      this.#removedFields?.compare(value, valid.value)
-      const given = { id, writer, value: valid.value, to, writtenAt, ageMs }
-      return revoked === undefined ? given : { ...given, isRevoked: true }
-    }
-    if (valid.isUndecided) throw new UsageError(valid.failure)
-    refused?.push({ writer, epoch, parent, number, writtenAt, ageMs })
-    return { failure: valid.failure }
+
+    const valid = this.#context.settings.validators?.validate(`the entry ${id}`, value)
+    if (valid === undefined) return entryWith(value)
+    if (!('value' in valid) && valid.isUndecided) throw new UsageError(valid.failure)
+    if (!this.#isArchive) return 'value' in valid ? entryWith(valid.value) : valid
+
+    // Decode it again, because a validator may change its argument.
+    const written = valueOfEntry(entry)
+    if ('value' in valid)
+      return entryWith(archivedValueOf(written, valid.value, this.#archiveSchema))
+    reports.handleInvalid(writer, valid.failure, 'saved')
+    return { ...entryWith(written), isInvalid: true }
   }
 }

@@ -83,7 +83,7 @@ export interface ReadOptions {
   /**
    * How long to wait for missing entries that no present node has, in milliseconds. After that,
    * their writer's later entries are delivered first, and the missing ones follow when they turn
-   * up. Default: forever, which keeps the order.
+   * up. Default: forever, which keeps the order, and 10 s in saveFeed().
    */
   readonly orderWaitMs?: number | undefined
   /**
@@ -159,6 +159,8 @@ export interface ExportGap extends ArchiveGap {
 export interface ExportCoverage {
   readonly writer: string
   readonly count: number
+  /** How many further entries the logger has saved as invalid, if there are any. */
+  readonly invalidCount?: number | undefined
   /** The time of its first entry. Undefined if it has none in the range. */
   readonly firstAt?: number | undefined
   /** The time of its last entry. */

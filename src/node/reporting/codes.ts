@@ -202,11 +202,6 @@ interface Codes {
    * @see docs/reference/feeds.md#export
    */
   'export-uncertain': Code<'event'>
-  /**
-   * A logger does not save a field, because its schema does not name it.
-   * @see docs/guide/archives.md#titles-and-units
-   */
-  'feed-field-removed': Code<'event'>
   /** Loss: the disk was full before `bytesMax`, so a feed has deleted its oldest entries. */
   'feed-shrunk': Code<'status' | 'event', 'warning'>
   /** Loss: entries, limits or a position on this node's disk were damaged, emptied or deleted. */

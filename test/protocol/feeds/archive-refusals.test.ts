@@ -1,18 +1,15 @@
 /** The runs of entries that a logger has refused. */
 
 import t from 'tap'
-import { readRunLine, refusedGaps, withRun } from '../../../protocol/feeds/archive-refusals.ts'
+import { readRunLine, refusedGaps } from '../../../protocol/feeds/archive-refusals.ts'
 
 function runOf(epoch: string, first: number, last = first) {
   return { writer: 'bed', epoch, first, last, firstAt: 10 * first, lastAt: 10 * last }
 }
 
-t.test('a run goes on after a restart of its writer, but not in another log', async (t) => {
-  const runs = [runOf('a', 1, 2)]
-  t.same(withRun(runs, runOf('b', 3), 'a'), [runOf('b', 1, 3)])
-  t.same(withRun(runs, runOf('a', 1), undefined), runs, 'a repeat adds nothing')
-  t.same(withRun(runs, runOf('b', 3), undefined), [...runs, runOf('b', 3)])
-  t.same(withRun(runs, runOf('a', 4), undefined), [...runs, runOf('a', 4)])
+t.test('a run that was saved later is no gap', async (t) => {
+  const outline = { files: [{ stretches: [runOf('a', 1, 3)] }] }
+  t.same(refusedGaps(outline, [runOf('a', 2, 3)], []), [])
 })
 
 t.test('a run is no second gap if the numbers show it', async (t) => {

@@ -235,7 +235,7 @@ t.test('maps and feeds check their values with the option schema', async (t) => 
   t.same([map.get('limit'), read], ['2 l', ['3 l']])
   t.match(
     warnings,
-    wholeList([/readings skips entries of bob.*: the value of the entry \S+ is invalid/]),
+    wholeList([/readings sets aside entries of bob.*: the value of the entry \S+ is invalid/]),
   )
   t.has(ada.problems(), wholeList([{ code: 'feed-invalid', subject: 'readings', count: 1 }]))
 })

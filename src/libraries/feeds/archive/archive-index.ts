@@ -8,7 +8,7 @@ import {
 } from '../../../../protocol/feeds/archive-summary.ts'
 import type { Disk } from '../../kit.ts'
 import { FileNotes, type NotedFile } from './file-notes.ts'
-import { linesIn } from './folder.ts'
+import { linesIn, unlessMissing } from './folder.ts'
 
 export interface IndexedFile extends FileSummary, NotedFile {
   readonly ids: readonly IdRange[]
@@ -17,8 +17,8 @@ export interface IndexedFile extends FileSummary, NotedFile {
 export class ArchiveIndex extends FileNotes<IndexedFile> {
   readonly #disk: Disk
 
-  constructor(disk: Disk, folder: string) {
-    super(disk, folder, '.index')
+  constructor(disk: Disk, folder: string, prefix = '') {
+    super(disk, folder, `.${prefix}index`, prefix)
     this.#disk = disk
   }
 
@@ -33,6 +33,11 @@ export class ArchiveIndex extends FileNotes<IndexedFile> {
     for await (const lines of linesIn(this.#disk, path, size))
       for (const line of lines) summarizer.add(line)
     return { number, bytes: size, ...summarizer.summary, ids: summarizer.ids }
+  }
+
+  /** From the index if possible. Undefined if the file is missing. */
+  async find(number: number): Promise<IndexedFile | undefined> {
+    return (await this.recall(number)) ?? (await unlessMissing(this.summarize(number)))
   }
 
   /** Saves the summary of a file that gets no more lines. */

@@ -77,7 +77,13 @@ export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Pr
   const serving = serve(lyre, defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed), {
     async *read(given = {}) {
       const { since = Number.NEGATIVE_INFINITY, until = Number.POSITIVE_INFINITY, timeZone } = given
-      const query = { since, until, every: checkEvery(given.every), timeZone }
+      const query = {
+        since,
+        until,
+        every: checkEvery(given.every),
+        timeZone,
+        invalid: given.invalid,
+      }
       for await (const part of read(query)) yield utf8(JSON.stringify(part))
     },
   })

@@ -4,17 +4,17 @@
 import { toBase64 } from '../../../../protocol/base/base64.ts'
 import { BYTES_DEFAULT, defaultBytesFor } from '../../../../protocol/feeds/retention.ts'
 import { type Lyre, ResettableTimer, Scope } from '../../kit.ts'
-import type { RefusedEntry } from '../bulk-handler.ts'
+import type { ArchivedEntry } from '../bulk-handler.ts'
 import { parseId } from '../options.ts'
 import type { FeedEntry, FeedGap } from '../types.ts'
-import { ArchiveIds, savedNameOf } from './archive-ids.ts'
-import { ArchiveIndex, type IndexedFile } from './archive-index.ts'
+import { savedNameOf } from './archive-ids.ts'
+import type { ArchiveIndex } from './archive-index.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
 import type { ArchiveLock } from './archive-lock.ts'
 import { addJump, ClockWatch } from './clock-jumps.ts'
 import { DiskReserve } from './disk-reserve.ts'
-import { addAddressing, GAPS_PREFIX, unlessMissing } from './folder.ts'
-import { RefusedEntries } from './refused-entries.ts'
+import { EntrySeries } from './entry-series.ts'
+import { addAddressing, GAPS_PREFIX, INVALID_PREFIX } from './folder.ts'
 import { type LineFile, LineFiles } from './rotating-line-files.ts'
 import { TotalsWriter } from './saved-totals.ts'
 
@@ -29,6 +29,8 @@ const FILE_SHARE = 1 / 16
 const FILE_BYTES_MAX = 4 * 2 ** 20
 /** The largest fraction of `bytesMax` that the `gaps-` files may use. */
 const GAPS_SHARE = 1 / 16
+/** The fraction of `bytesMax` that invalid entries may keep when the archive is full. */
+const INVALID_SHARE = 1 / 4
 const GAP_VERSION = 1
 /** How often saveFeed() checks that the recently written files still exist. */
 const WATCH_MS = 1_000
@@ -39,11 +41,9 @@ export class FeedArchive {
   readonly #lyre: Lyre
   readonly #folder: string
   readonly #lock: ArchiveLock
-  readonly #entries: LineFiles
+  readonly #valid: EntrySeries
+  readonly #invalid: EntrySeries
   readonly #gaps: LineFiles
-  readonly #ids: ArchiveIds
-  readonly #refused: RefusedEntries
-  readonly #index: ArchiveIndex
   readonly #totals: TotalsWriter
   readonly #clockWatch: ClockWatch
   readonly #clockTimer: ResettableTimer
@@ -67,9 +67,6 @@ export class FeedArchive {
     this.#lock = lock
     this.#lyre = lyre
     this.#folder = folder
-    this.#ids = new ArchiveIds(lyre)
-    this.#refused = new RefusedEntries(lyre, folder, this.#ids)
-    this.#index = new ArchiveIndex(lyre.disk, folder)
     this.#scope = Scope.overRestarts(lyre)
     this.#totals = new TotalsWriter(this.#scope, folder)
     this.#clockWatch = new ClockWatch(lyre.clock)
@@ -78,7 +75,8 @@ export class FeedArchive {
       this.#clockTimer.within(CLOCK_MS)
     })
     this.#reserve = new DiskReserve(this.#scope, folder)
-    this.#entries = new LineFiles(lyre, folder, '', ENTRY_LINE)
+    this.#valid = new EntrySeries(lyre, folder, '')
+    this.#invalid = new EntrySeries(lyre, folder, INVALID_PREFIX)
     this.#gaps = new LineFiles(lyre, folder, GAPS_PREFIX, GAP_LINE)
     this.#watchTimer = new ResettableTimer(lyre.clock, () => void this.save([]).catch(() => {}))
   }
@@ -92,49 +90,19 @@ export class FeedArchive {
     await disk.mkdir(this.#folder, { recursive: true })
     await this.#lock.claim()
     await this.#gaps.load()
-    await this.#refused.load()
-    const writtenUntil = await this.#loadEntries(isRewound)
+    await this.#invalid.load(isRewound)
+    const writtenUntil = await this.#valid.load(isRewound)
     if (isRewound || isNewReader) this.#savedUntil = writtenUntil
 
     const chosen = given ?? (await loadLimit(disk, this.#folder))
-    const usual = defaultBytesFor(this.#entries.bytes + this.#gaps.bytes)
+    const usual = defaultBytesFor(this.#allFiles.reduce((sum, { bytes }) => sum + bytes, 0))
     this.#isChosen = chosen !== undefined
     this.#bytesMax = chosen ?? ((await this.#reserve.measure()) === undefined ? usual : UNLIMITED)
-    if (!this.#isChosen) this.#entries.onDelete = (number) => this.#reportDeleted(number)
+    for (const { files, index } of this.#isChosen ? [] : [this.#valid, this.#invalid])
+      files.onDelete = (number) => this.#reportDeleted(index, number)
     await this.#saveLimit()
-    this.#totals.add(this.#entries.finished)
+    this.#totals.add(this.#valid.files.finished)
     this.#clockTimer.within(CLOCK_MS)
-  }
-
-  /**
-   * @param isRewound ignores the index, so that the entry of a damaged line is saved again.
-   * @returns the latest `writtenAt`.
-   */
-  async #loadEntries(isRewound: boolean): Promise<number> {
-    const index = this.#index
-    let writtenUntil = Number.NEGATIVE_INFINITY
-    let unsaved: IndexedFile | undefined
-    const add = async (file: IndexedFile): Promise<number> => {
-      // Only the next file shows that one is finished.
-      if (unsaved) await index.save(unsaved)
-      unsaved = undefined
-      for (const range of file.ids) this.#ids.addRange(range, file.number)
-      writtenUntil = Math.max(writtenUntil, file.writtenUntil)
-      return file.bytes
-    }
-
-    await this.#entries.load({
-      async recall(number) {
-        const file = isRewound ? undefined : await index.recall(number)
-        return file && (await add(file))
-      },
-      async take(number) {
-        const file = await unlessMissing(index.summarize(number))
-        if (file) await add(file)
-        unsaved = file
-      },
-    })
-    return writtenUntil
   }
 
   /** Writes a gap record in the background. If that write fails, the next save() rejects. */
@@ -151,18 +119,14 @@ export class FeedArchive {
   }
 
   /** Resolves when the entries, and all gaps so far, are on the disk. */
-  save(
-    entries: readonly FeedEntry[],
-    addressing: readonly string[] = [],
-    refused: readonly RefusedEntry[] = [],
-  ): Promise<void> {
+  save(entries: readonly ArchivedEntry[], addressing: readonly string[] = []): Promise<void> {
     this.#noteJump()
     // The ages of the entries were measured just now.
     const savedAt = Math.round(this.#lyre.clock.wall())
     for (const entry of entries) this.#clockWatch.handleSaved(entry, savedAt)
     for (const writer of addressing.map((name) => savedNameOf(this.#lyre, name)))
       this.#writing = this.#writing.then(() => addAddressing(this.#lyre.disk, this.#folder, writer))
-    this.#writing = this.#writing.then(() => this.#write(entries, refused, savedAt))
+    this.#writing = this.#writing.then(() => this.#write(entries, savedAt))
     return this.#writing
   }
 
@@ -171,7 +135,7 @@ export class FeedArchive {
     this.#watchTimer.close()
     this.#clockTimer.close()
     await this.#writing.catch(() => {})
-    for (const files of [this.#gaps, this.#entries]) await files.close()
+    for (const files of this.#allFiles) await files.close()
     this.#scope.close()
     await this.#totals.settled
   }
@@ -183,58 +147,81 @@ export class FeedArchive {
     const jump = this.#clockWatch.poll()
     if (jump === undefined) return
     this.#writing = this.#writing.then(() =>
-      addJump(this.#lyre.disk, this.#folder, { ...jump, file: this.#entries.used }),
+      addJump(this.#lyre.disk, this.#folder, { ...jump, file: this.#valid.files.used }),
     )
     this.#writing.catch(() => {})
   }
 
-  async #write(
-    entries: readonly FeedEntry[],
-    refused: readonly RefusedEntry[],
+  async #write(entries: readonly ArchivedEntry[], savedAt: number): Promise<void> {
+    const bytesMax = this.#bytesMax
+    const [valid, invalid] = [this.#valid, this.#invalid]
+    const usedBefore = new Map([valid, invalid].map((series) => [series, series.files.used]))
+    for (const files of this.#allFiles) await files.rescue()
+    await this.#gaps.append(this.#gapLines.splice(0), bytesMax * GAPS_SHARE, this.#fileBytesMax / 4)
+
+    // Invalid entries may use all the room that is free, and give way down to their share.
+    const roomBytes = bytesMax - this.#gaps.bytes
+    const shareBytes = bytesMax * INVALID_SHARE
+    const validBytesMax = roomBytes - Math.min(invalid.files.bytes, shareBytes)
+    const accepted = entries.filter(({ isInvalid }) => !isInvalid)
+    await this.#append(valid, accepted, validBytesMax, savedAt)
+    const invalidBytesMax = Math.max(shareBytes, roomBytes - valid.files.bytes)
+    const refused = entries.filter(({ isInvalid }) => isInvalid)
+    await this.#append(invalid, refused, invalidBytesMax, savedAt)
+    await invalid.files.shrinkTo(invalidBytesMax)
+    await valid.files.shrinkTo(roomBytes - invalid.files.bytes)
+
+    const isWatching = this.#allFiles.some((files) => files.isWatching)
+    if (isWatching && !this.#watchTimer.isSet) this.#watchTimer.within(WATCH_MS)
+    for (const [series, used] of usedBefore) await this.#tidy(series, used)
+  }
+
+  async #append(
+    { files, ids }: EntrySeries,
+    entries: readonly ArchivedEntry[],
+    bytesMax: number,
     savedAt: number,
   ): Promise<void> {
-    const bytesMax = this.#bytesMax
-    const { used } = this.#entries
-    const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
-    for (const files of [this.#gaps, this.#entries]) await files.rescue()
-    await this.#gaps.append(this.#gapLines.splice(0), bytesMax * GAPS_SHARE, fileBytesMax / 4)
-
     const waiting = new Map(
       entries.map((entry) => [entry, { ...parseId(entry.id), writer: entry.writer }]),
     )
-    const epochs = new Set(Array.from(waiting.values(), ({ epoch }) => epoch))
     // Loop, because appending reread entries can delete the file that holds later entries of this
     // batch, which then need saving too.
     for (;;) {
-      const fresh = [...waiting].filter(([, written]) => !this.#ids.has(written))
+      // A logger that reads its feed again with a stricter schema refuses entries that it has.
+      const fresh = [...waiting].filter(([, it]) => !ids.has(it) && !this.#valid.ids.has(it))
       if (fresh.length === 0) break
       const lines = fresh.map(
         ([entry]) => `${JSON.stringify(recordOf(this.#lyre, entry, savedAt))}\n`,
       )
-      const { deletedUpTo } = this.#entries
-      const files = await this.#entries.append(lines, bytesMax - this.#gaps.bytes, fileBytesMax)
+      const { deletedUpTo } = files
+      const numbers = await files.append(lines, bytesMax, this.#fileBytesMax)
 
-      const hasDeleted = this.#entries.deletedUpTo > deletedUpTo
+      const hasDeleted = files.deletedUpTo > deletedUpTo
       if (hasDeleted && fresh.some(([{ writtenAt }]) => writtenAt <= this.#savedUntil)) this.#warn()
-      this.#ids.handleDeleted(this.#entries.deletedUpTo)
+      ids.handleDeleted(files.deletedUpTo)
       for (const [index, [entry, written]] of fresh.entries()) {
-        this.#ids.add(written, files[index] as number)
+        ids.add(written, numbers[index] as number)
         waiting.delete(entry)
       }
     }
-    await this.#refused.update(refused, epochs, savedAt)
+  }
 
-    const isWatching = this.#gaps.isWatching || this.#entries.isWatching
-    if (isWatching && !this.#watchTimer.isSet) this.#watchTimer.within(WATCH_MS)
-
-    const hasNewFile = this.#entries.used > used
-    const finished = hasNewFile ? this.#entries.finished.filter(({ number }) => number >= used) : []
-    if (bytesMax === UNLIMITED) await this.#keepReserve(finished)
+  /** @param used the number of the series' newest file before the last write. */
+  async #tidy(series: EntrySeries, used: number): Promise<void> {
+    const { files, ids, index } = series
+    const hasNewFile = files.used > used
+    const finished = hasNewFile ? files.finished.filter(({ number }) => number >= used) : []
+    if (this.#bytesMax === UNLIMITED) await this.#keepReserve(files, finished)
+    ids.handleDeleted(files.deletedUpTo)
     if (!hasNewFile) return
 
-    for (const file of finished) await this.#index.save(file)
-    for (const notes of [this.#index, this.#totals]) await notes.keepOnly(this.#entries.finished)
-    this.#totals.add(finished)
+    for (const file of finished) await index.save(file)
+    await index.keepOnly(files.finished)
+    if (series === this.#valid) {
+      await this.#totals.keepOnly(files.finished)
+      this.#totals.add(finished)
+    }
     // Renew the lock and the limit after starting a file, because the user may have moved the whole
     // folder away.
     await this.#lock.claim()
@@ -244,24 +231,30 @@ export class FeedArchive {
   /**
    * Each finished file pays for one old file, so neither restarts nor other programs delete more.
    */
-  async #keepReserve(finished: readonly LineFile[]): Promise<void> {
+  async #keepReserve(files: LineFiles, finished: readonly LineFile[]): Promise<void> {
     const now = this.#lyre.clock.now()
     if (finished.length === 0 && now < this.#measureAt) return
     this.#measureAt = now + MEASURE_MS
     const roomBytes = (await this.#reserve.measure()) ?? UNLIMITED
     if (finished.length === 0 || roomBytes >= FILE_BYTES_MAX) return
 
-    await this.#entries.shrinkBy(
+    await files.shrinkBy(
       finished.reduce((sum, { bytes }) => sum + bytes, 0),
       BYTES_DEFAULT,
     )
-    this.#ids.handleDeleted(this.#entries.deletedUpTo)
   }
 
-  async #reportDeleted(number: number): Promise<void> {
-    const file =
-      (await this.#index.recall(number)) ?? (await unlessMissing(this.#index.summarize(number)))
+  async #reportDeleted(index: ArchiveIndex, number: number): Promise<void> {
+    const file = await index.find(number)
     if (file) this.#reserve.reportDeleted(file, this.#bytesMax)
+  }
+
+  get #allFiles(): LineFiles[] {
+    return [this.#gaps, this.#valid.files, this.#invalid.files]
+  }
+
+  get #fileBytesMax(): number {
+    return Math.min(this.#bytesMax * FILE_SHARE, FILE_BYTES_MAX)
   }
 
   /**
@@ -281,7 +274,6 @@ export class FeedArchive {
   }
 }
 
-const ENTRY_LINE = /^\{"id":"[\da-f]{16}-\d+[@"]/
 const GAP_LINE = /^\{"version":\d+,"writer":/
 
 function recordOf(

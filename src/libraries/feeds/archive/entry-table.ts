@@ -46,8 +46,9 @@ export class EntryTable {
 export function writerNameOf({
   writer,
   isRevoked,
-}: Pick<EntryHead, 'writer' | 'isRevoked'>): string {
-  return isRevoked ? `${writer} (revoked)` : writer
+  isInvalid,
+}: Pick<EntryHead, 'writer' | 'isRevoked' | 'isInvalid'>): string {
+  return `${writer}${isRevoked ? ' (revoked)' : ''}${isInvalid ? ' (invalid)' : ''}`
 }
 
 /** A distinct name for each field. */

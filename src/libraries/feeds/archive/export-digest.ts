@@ -14,6 +14,7 @@ export class ExportDigest {
   readonly #fields: readonly FieldPath[]
   readonly #query: ArchiveQuery
   readonly #writers = new Map<string, Coverage>()
+  readonly #invalidCounts = new Map<string, number>()
   /** Undefined if the export gives the entries themselves. */
   readonly #intervals: IntervalTotals | undefined
 
@@ -41,6 +42,15 @@ export class ExportDigest {
     const coverage = new Coverage()
     this.#writers.set(name, coverage)
     return coverage
+  }
+
+  /** Counts entries that the export leaves out. */
+  countInvalid(entries: readonly SavedEntry[]): void {
+    for (const entry of entries) {
+      const name = writerNameOf({ ...entry, isInvalid: undefined })
+      this.addWriter(name)
+      this.#invalidCounts.set(name, (this.#invalidCounts.get(name) ?? 0) + 1)
+    }
   }
 
   /** @returns the part that the export passes on. */
@@ -109,8 +119,11 @@ export class ExportDigest {
       const silence = longestSilence(span, { since: Math.max(since, beganAt), until: end })
       const { count = 0, firstAt, lastAt } = span ?? {}
       const partialFields = this.#intervals?.partialFieldsOf(writer)
-      yield { coverage: { writer, count, firstAt, lastAt, silence, partialFields } }
+      const invalidCount = this.#invalidCounts.get(writer)
+      const coverage = { writer, count, firstAt, lastAt, silence, partialFields }
+      yield { coverage: invalidCount ? { ...coverage, invalidCount } : coverage }
     }
+    for (const [writer, count] of this.#invalidCounts) yield { invalid: { writer, count } }
     if (this.#intervals && this.#fields.length > FIELDS_MAX) yield { hasMoreFields: true }
   }
 }

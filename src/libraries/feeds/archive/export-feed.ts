@@ -45,6 +45,11 @@ export interface ExportFeedOptions {
   readonly until?: ExportTime | undefined
   /** Gives a summary for each interval of the calendar and each writer, in place of the entries. */
   readonly every?: 'hour' | 'day' | 'month' | undefined
+  /**
+   * With `show`, the entries that the logger's schema has refused follow the others, marked with
+   * `isInvalid`. Default: `skip`, which counts them in the coverage and in a warning.
+   */
+  readonly invalid?: 'show' | 'skip' | undefined
   /** For dates, `every`, and the times in CSV, such as `Europe/Berlin`. Default: the local one. */
   readonly timeZone?: string | undefined
   /** Gets each gap that can touch the range. Without it, the loop throws after the last entry. */
@@ -76,6 +81,7 @@ const OPTIONS = {
   until: true,
   timeZone: true,
   every: true,
+  invalid: true,
   onGap: true,
   onCoverage: true,
   onWarning: true,
@@ -111,13 +117,19 @@ export function openExport(lyre: Lyre, given: ExportFeedOptions): () => AsyncGen
     )
 
   const options = copyOptions(given, OPTIONS)
-  const { feed = '', folder, timeZone } = options
+  const { feed = '', folder, timeZone, invalid } = options
+  if (invalid !== undefined && invalid !== 'show' && invalid !== 'skip')
+    throw new UsageError(`invalid is 'show' or 'skip', not ${shown(invalid)}`)
   const signal = checkSignal(options.signal)
   const times = timeFormatOf(timeZone)
   const every = checkEvery(options.every)
   // The logger may be in another zone.
   const zone = every && (timeZone ?? (folder ? undefined : localZone()))
-  const query = { ...rangeOf(options), ...(every && { every, timeZone: zone }) }
+  const query = {
+    ...rangeOf(options),
+    ...(every && { every, timeZone: zone }),
+    ...(invalid && { invalid }),
+  }
   const site = captureSite()
   const {
     onGap,

@@ -68,10 +68,12 @@ export function describePartialFields(
 
 /** The warning in a part, if it has one. */
 export function warningOf(
-  { mismatch, jump, refused, hasMoreFields, unaged, edge, absent }: ExportPart,
+  { mismatch, jump, refused, hasMoreFields, unaged, edge, absent, invalid }: ExportPart,
   times: TimeFormat,
 ): string | undefined {
   if (mismatch) return describeMismatch(mismatch)
+  if (invalid)
+    return `this leaves out ${entriesOf(invalid.count)} of ${invalid.writer} that the logger's schema has refused: to get them, export with --invalid show, or invalid: 'show'`
   if (jump) return describeJump(jump, times)
   if (refused !== undefined)
     return `the archive lacks the entries of ${refused}, which wait until it has the right append: see lyre status`

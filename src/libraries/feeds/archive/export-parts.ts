@@ -12,6 +12,8 @@ import type { ExportCoverage } from '../types.ts'
 export interface ArchiveQuery extends TimeRange {
   /** Asks for a summary in place of the entries. */
   readonly every?: CalendarUnit | undefined
+  /** Whether the export includes the invalid entries. Default: it only counts them. */
+  readonly invalid?: 'show' | 'skip' | undefined
   /** That of `every`. */
   readonly timeZone?: string | undefined
 }
@@ -70,6 +72,8 @@ export interface ExportPart {
   readonly jump?: ClockJump
   /** The name of a writer that lacks the right to append. */
   readonly refused?: string
+  /** Invalid entries of the range that the export leaves out. */
+  readonly invalid?: { readonly writer: string; readonly count: number }
   /** The values have more fields than the summary has figures for. */
   readonly hasMoreFields?: true
   /** Entries without an age that were written before the range, and saved after its start. */

@@ -18,9 +18,14 @@ export class FileNotes<Note extends NotedFile> {
   readonly #disk: Disk
   readonly #folder: string
   readonly #notesFolder: string
+  readonly #prefix: string
 
-  /** @param name that of the hidden folder. */
-  constructor(disk: Disk, folder: string, name: string) {
+  /**
+   * @param name that of the hidden folder.
+   * @param prefix that of the series of files.
+   */
+  constructor(disk: Disk, folder: string, name: string, prefix = '') {
+    this.#prefix = prefix
     this.#disk = disk
     this.#folder = folder
     this.#notesFolder = disk.path.join(folder, name)
@@ -74,7 +79,7 @@ export class FileNotes<Note extends NotedFile> {
   }
 
   fileOf(number: number): string {
-    return this.#disk.path.join(this.#folder, fileNameOf(number))
+    return this.#disk.path.join(this.#folder, fileNameOf(number, this.#prefix))
   }
 
   #noteOf(number: number): string {

@@ -22,6 +22,7 @@ import { ExportDigest } from './export-digest.ts'
 import { type ArchiveQuery, type ExportPart, RETIRED_MS } from './export-parts.ts'
 import { fileNameOf, linesIn } from './folder.ts'
 import { type FolderOutline, type OutlinedFile, readOutline } from './folder-outline.ts'
+import { InvalidEntries } from './invalid-entries.ts'
 import { refusedRunsIn } from './refused-entries.ts'
 import { totalsIn } from './saved-totals.ts'
 import type { SummaryTurn } from './summary-turn.ts'
@@ -38,6 +39,8 @@ interface LoggerView {
   readonly schema: unknown
   readonly turn: SummaryTurn
 }
+
+type FileWithFields = Pick<OutlinedFile, 'fields'>
 
 /** One export from a folder. */
 interface Reading {
@@ -56,7 +59,12 @@ export async function* readFolder(
   logger?: LoggerView,
 ): AsyncGenerator<ExportPart> {
   const { since, until, every } = query
-  const outline = await readOutline(disk, folder, query)
+  const valid = await readOutline(disk, folder, query)
+  const invalid = new InvalidEntries(disk, folder, query)
+  await invalid.load()
+  const outline: FolderOutline = { ...valid, countInvalid: (...args) => invalid.countIn(...args) }
+  const showsInvalid = query.invalid === 'show'
+  const shown = showsInvalid ? invalid.files : []
   const files = outline.files.filter((file) => touches(file, since, until))
   const found = findGaps(outline)
   const gaps = [
@@ -64,7 +72,7 @@ export async function* readFolder(
     ...refusedGaps(outline, await refusedRunsIn(disk, folder), found),
     ...pendingGaps(outline, logger?.pending ?? []),
   ].filter((gap) => (gap.since ?? since) < until && (gap.until ?? until) > since)
-  const fields = fieldsOf(files, outline)
+  const fields = fieldsOf([...files, ...shown], [...outline.files, ...shown])
   const filter = new EntryFilter(query, files)
   const digest = new ExportDigest(fields, query)
   const reading = { disk, folder, filter, digest, turn: logger?.turn }
@@ -76,6 +84,11 @@ export async function* readFolder(
     gaps.push(...(yield* readFile(reading, file)))
     // A caller that has left is noticed only at a part.
     if (every) yield {}
+  }
+
+  for await (const entries of invalid.read(outline)) {
+    if (!showsInvalid) digest.countInvalid(entries)
+    yield showsInvalid ? digest.addEntries(entries) : {}
   }
 
   const stretches = outline.files.flatMap((file) => file.stretches)
@@ -203,17 +216,17 @@ function beginningsOf({ files }: FolderOutline): Map<string, number> {
 /**
  * The fields of some files, in the order of the whole archive, which is the same for each range.
  */
-function fieldsOf(files: readonly OutlinedFile[], outline: FolderOutline): FieldPath[] {
+function fieldsOf(files: readonly FileWithFields[], all: readonly FileWithFields[]): FieldPath[] {
   const found = [...fieldsByKey(files)]
   const hasMore = found.length > FIELDS_MAX
   const chosen = new Map(
     hasMore ? found.filter(([, path]) => path.length > 0).slice(0, FIELDS_MAX) : found,
   )
-  const ordered = [...fieldsByKey(outline.files)].filter(([key]) => chosen.has(key))
+  const ordered = [...fieldsByKey(all)].filter(([key]) => chosen.has(key))
   const paths = ordered.map(([, path]) => path)
   return hasMore ? [...paths, []] : paths
 }
 
-function fieldsByKey(files: readonly OutlinedFile[]): Map<string, FieldPath> {
+function fieldsByKey(files: readonly FileWithFields[]): Map<string, FieldPath> {
   return new Map(files.flatMap(({ fields }) => fields.map((path) => [JSON.stringify(path), path])))
 }

@@ -13,6 +13,7 @@ import {
   addressingIn,
   fileNameOf,
   GAPS_PREFIX,
+  INVALID_PREFIX,
   linesIn,
   seriesIn,
   unlessMissing,
@@ -50,7 +51,11 @@ export async function readOutline(
     (number) => number < WITHOUT_MARKER_MAX || number <= (series.markers.at(-1) ?? 0),
   )
   const used = Math.max(numbers.at(-1) ?? 0, ...series.markers)
-  if (used === 0 && !names.includes('.lock'))
+  if (
+    used === 0 &&
+    !names.includes('.lock') &&
+    seriesIn(names, INVALID_PREFIX).numbers.length === 0
+  )
     throw new UsageError(
       `${folder} has no files of saveFeed(): name the folder with ${fileNameOf(1)}`,
     )

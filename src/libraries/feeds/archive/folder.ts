@@ -3,6 +3,7 @@
 import { type Disk, isMissing } from '../../kit.ts'
 
 export const GAPS_PREFIX = 'gaps-'
+export const INVALID_PREFIX = 'invalid-'
 /** Lists the writers whose entries for other readers the logger has skipped, as lines of JSON. */
 const ADDRESSED_FILE = '.addressed'
 /**

@@ -208,7 +208,7 @@ export class LineFiles {
       offset += line.length
     }
 
-    await this.#deleteOldest(bytesMax - bytes)
+    await this.shrinkTo(bytesMax - bytes)
     const opened = await unlessMissing(this.#disk.open(this.#pathOf(file.number), 'r+'))
     if (opened === undefined) return 0
 
@@ -260,7 +260,8 @@ export class LineFiles {
     for (const old of markers) if (old !== number) await this.#disk.rm(pathOf(old), { force: true })
   }
 
-  async #deleteOldest(bytesMax: number): Promise<void> {
+  /** Deletes the oldest files beyond this size, but never the newest. */
+  async shrinkTo(bytesMax: number): Promise<void> {
     if (this.bytes <= bytesMax) return
     await this.#measure(this.#files.slice(0, -1))
     while (this.#files.length > 1 && this.bytes > bytesMax) await this.#deleteFirst()

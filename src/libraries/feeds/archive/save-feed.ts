@@ -17,6 +17,8 @@ import { ArchiveLock } from './archive-lock.ts'
 import { serveArchive } from './archive-service.ts'
 
 const BYTES_MIN = 64 * 2 ** 10
+/** An archive can take entries out of order, so a dead sensor must not hold back newer ones. */
+const ORDER_WAIT_MS = 10_000
 
 /** The folders to which each node is saving. */
 const busyFoldersOf = perNode(() => new Set<string>())
@@ -41,7 +43,7 @@ export async function saveFeedWith(
     revoked: true,
     serve: true,
   })
-  const { to, bytesMax, signal, from, orderWaitMs, idleMs, revoked } = options
+  const { to, bytesMax, signal, from, orderWaitMs = ORDER_WAIT_MS, idleMs, revoked } = options
   if (typeof to !== 'string' || to === '') throw new UsageError('saveFeed() needs a folder in to')
   if (bytesMax !== undefined) checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
   const serves = checkType('serve', options.serve, 'boolean')
@@ -64,7 +66,7 @@ export async function saveFeedWith(
     await archive.load(bytesMax, { isRewound, isNewReader: feed.readerName === undefined })
     feed.on('gap', handleGap)
     await feed.read(
-      handlerOf((entries, addressing, refused) => archive.save(entries, addressing, refused)),
+      handlerOf((entries, addressing) => archive.save(entries, addressing)),
       { ...ARCHIVE_OPTIONS, signal, from, orderWaitMs, idleMs, revoked },
     )
     await archive.save([])

@@ -2,9 +2,8 @@
 
 import { text as textOf } from 'node:stream/consumers'
 import t from 'tap'
-import { z } from 'zod'
 import { loadServices } from '../../../../src/libraries/feeds/archive/archive-service.ts'
-import { exportFeed, openFeed, saveFeed } from '../../../../src/libraries/feeds/index.ts'
+import { exportFeed, saveFeed } from '../../../../src/libraries/feeds/index.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm } from './farm.ts'
 
@@ -286,58 +285,3 @@ t.test(
     t.same((await exportFiles({ 2: entries }, range)).silentDays, [20])
   },
 )
-
-/** A logger whose schema takes only numbers. */
-async function beginStrict() {
-  const farm = new Farm()
-  const bed = await farm.open('bed')
-  const logger = await farm.open('logger', { schema: z.number() })
-  const save = async (options = {}) => {
-    const saving = saveFeed(logger.lyre, logger.feed, { to: '/log', idleMs: 1_000, ...options })
-    await farm.until(saving)
-  }
-  const gapsIn = async (range = {}) => {
-    const gaps = []
-    const onGap = (gap) => gaps.push(gap)
-    await farm.until(textOf(exportFeed(logger.lyre, { folder: '/log', onGap, ...range }).csv()))
-    return gaps
-  }
-  return { farm, bed, logger, save, gapsIn }
-}
-
-t.test('refused entries are one gap, before and after a valid entry follows', async (t) => {
-  const { bed, save, gapsIn } = await beginStrict()
-  await bed.appendEach([1, 'dead', 'dead'])
-  await save()
-  await bed.appendEach(['dead'])
-  await save()
-  const gaps = await gapsIn()
-  t.match(gaps, wholeList([{ writer: 'bed', count: 3, isRefused: true, text: /has refused them/ }]))
-  t.same(await gapsIn({ until: gaps[0].since }), [])
-  t.same(await gapsIn({ since: gaps[0].until }), [])
-
-  await bed.appendEach([2])
-  await save()
-  t.match(await gapsIn(), wholeList([{ writer: 'bed', count: 3, cause: 'unsaved' }]))
-})
-
-t.test("a writer's refused first entries are a gap until the logger has saved them", async (t) => {
-  const { farm, bed, logger, save, gapsIn } = await beginStrict()
-  await bed.appendEach(['dead', 'dead', 1])
-  await save()
-  await save({ from: 'start' })
-  t.match(await gapsIn(), wholeList([{ writer: 'bed', count: 2 }]))
-
-  await farm.until(logger.feed.close())
-  const lenient = await farm.until(openFeed(logger.lyre, 'farm'))
-  await farm.until(saveFeed(logger.lyre, lenient, { to: '/log', idleMs: 1_000, from: 'start' }))
-  t.same(await gapsIn(), [])
-})
-
-t.test('refused entries stay a gap if their writer also addresses other readers', async (t) => {
-  const { farm, bed, save, gapsIn } = await beginStrict()
-  await farm.until(bed.feed.append('open', { to: 'valve' }))
-  await bed.appendEach([1, 'dead', 'dead', 2])
-  await save()
-  t.match(await gapsIn(), wholeList([{ writer: 'bed', count: 2, isRefused: true }]))
-})
