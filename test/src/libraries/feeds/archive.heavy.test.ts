@@ -18,7 +18,7 @@ async function createLogger() {
     const read = async (handler) => {
       for await (const entry of entries) await handler(entry)
     }
-    return farm.until(saveFeed(lyre, { read }, { to: '/log', ...options }))
+    return farm.until(saveFeed(lyre, { read, on() {}, off() {} }, { to: '/log', ...options }))
   }
   const lines = () => paths().flatMap((path) => disk.readFile(path, 'utf8').split(/(?<=\n)/))
   const values = () => lines().map((line) => JSON.parse(line).value)
@@ -149,7 +149,7 @@ t.test('gaps are recorded in a file of their own', async (t) => {
 
 t.test('a folder takes one call at a time, and is free after an error', async (t) => {
   const { farm, lyre, save, values } = await createLogger()
-  const first = saveFeed(lyre, { read: () => Promise.reject(new Error('no')) }, { to: '/log/' })
+  const first = saveFeed(lyre, { on() {}, off() {}, read: () => Promise.reject(new Error('no')) }, { to: '/log/' })
   const failing = t.rejects(first, /no/)
   await t.rejects(save([entryOf(1)]), /already writes to \/log/)
   await farm.until(failing)
@@ -187,7 +187,7 @@ t.test('saveFeed() passes its options for reading on', async (t) => {
   const read = async (_, passed) => {
     given = passed
   }
-  await farm.until(saveFeed(lyre, { read }, { to: '/log', ...options }))
+  await farm.until(saveFeed(lyre, { read, on() {}, off() {} }, { to: '/log', ...options }))
   t.has(given, options)
 })
 
