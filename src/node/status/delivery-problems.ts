@@ -51,7 +51,7 @@ export class DeliveryProblems implements NodePart {
     this.#names.set(uuid, name)
     if (event.cause !== 'limit') return
     const textOf = (count: number) =>
-      `${count} messages to ${name} were dropped, because it read too slowly: wait for drained(), or set overflow. The wait for a group skips a member that does not answer, unless you pass everyMember: true`
+      `${count} messages to ${name} were dropped, because it read too slowly: wait for drained(), or set overflow`
     this.#problems.lose('peer-too-slow', event.lost, textOf, { subject: name })
   }
 
