@@ -35,6 +35,8 @@ export const EXIT_GROUP = '~lyre/lyre/exit\n'
 export const BEHIND_GROUP = '~lyre/lyre/behind\n'
 /** A node is in this group until its program runs (members.md, "The start"). */
 export const STARTING_GROUP = '~lyre/lyre/starting'
+/** A node is in this group from its event `stop` to its goodbye (harmony.md 6). */
+export const STOPPING_GROUP = '~lyre/lyre/stopping'
 
 /**
  * What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself.

@@ -120,7 +120,7 @@ export class LastDeliveries {
     const awaited = (): AwaitedPeer[] => {
       for (const [peer, goal] of goals) {
         const isHere = peer.present && peer.epoch === goal.epoch
-        const open = isHere ? awaitedOf(peer, goal) : undefined
+        const open = isHere ? awaitedOf(this.#state, peer, goal) : undefined
         const last = lastSeen.get(peer)
         if (!isHere && last !== undefined) exited.push(last)
         if (open === undefined) lastSeen.delete(peer)
@@ -181,7 +181,7 @@ export class LastDeliveries {
 }
 
 /** Undefined if the peer has confirmed all that a stop waits for. */
-function awaitedOf(peer: PeerRecord, goal: Goal): AwaitedPeer | undefined {
+function awaitedOf(state: PeerMachineState, peer: PeerRecord, goal: Goal): AwaitedPeer | undefined {
   const { mailbox } = peer
   // The library of a foreign peer confirms messages before its program has read them.
   const isUnread = isForeign(peer) && mailbox.awaitsConfirmingPing
@@ -190,7 +190,8 @@ function awaitedOf(peer: PeerRecord, goal: Goal): AwaitedPeer | undefined {
   if (!(isOwed || isUnread || isPending) || peer.isObserver) return undefined
 
   const owed = owedOf(peer, goal, mailbox.settledContentCount)
-  return { ...owed, isRecipient: isOwed && !isTransient(peer) }
+  const isHopeless = state.stalledSessions.isHopeless(peer, state.now)
+  return { ...owed, isRecipient: isOwed && !isTransient(peer) && !isHopeless }
 }
 
 function owedOf(

@@ -27,6 +27,9 @@ const SLOW_LOOP =
   'move slow work out of the loop, raise limits.eventBytesMax, or use a feed for data that must ' +
   'not get lost. If you no longer read the events, abort their signal'
 
+/** A handler of a message or value could switch on again what that of `stop` has switched off. */
+const WITHHELD_AFTER_STOP: ReadonlySet<string> = new Set(['whisper', 'shout', 'value', 'stop'])
+
 /** It reaches only the program's handlers, while `Lyre.emit()` reaches libraries too. */
 const { emit: emitToProgram } = EventEmitter.prototype
 
@@ -151,8 +154,8 @@ export class Dispatcher {
   /** Gives an event to the libraries, and then to the program. */
   emit(event: ProgramEvent): void {
     if (this.#node.listeners.emit(event.type, event)) this.#node.hooks?.handleWake()
-    if (event.type === 'stop' && this.#hasAnnouncedStop) {
-      this.#hasAnnouncedStop = false
+    if (this.#hasAnnouncedStop && WITHHELD_AFTER_STOP.has(event.type)) {
+      this.#hasAnnouncedStop = event.type !== 'stop'
       this.#settle()
     } else if (this.held.isActive && event.type !== 'start') this.held.add(event)
     else this.#deliver(event)

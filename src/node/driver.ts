@@ -58,8 +58,8 @@ export interface DriverHandlers {
   /** Waits until the node has met the running nodes, or the signal is aborted. It never rejects. */
   readonly search: (signal: AbortSignal) => Promise<void>
   readonly started: () => void
-  /** Gives the program the event `stop` before the stop has ended. */
-  readonly announceStop: () => void
+  /** See ending/stop-announcement.ts. */
+  readonly announceStop: () => () => void
   readonly hasKeptValue: () => boolean
   readonly clock: NodeClock
   readonly logExchange: LogChannel
@@ -160,7 +160,7 @@ export class Driver {
       hasKeptValue: handlers.hasKeptValue,
       announceStop: () => {
         waiters.reject(STOPPED, { onlyForPeers: true })
-        handlers.announceStop()
+        return handlers.announceStop()
       },
       now: () => this.now(),
       run: () => this.run(),

@@ -273,9 +273,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Waits until peers have confirmed the program's messages or have exited, says goodbye and leaves
    * the network. Running calls, rounds of every() and handlers of feeds get 30 seconds to return.
-   * The event `stop` does not wait for confirmations, calls or rounds. Afterwards the node no
-   * longer keeps the process alive. You can start it again; it is then in the same groups. Its
-   * siblings stop with it. It also ends the waits of a start().
+   * Without `lingerMs`, the event `stop` does not wait for confirmations, calls or rounds.
+   * Afterwards the node no longer keeps the process alive. You can start it again; it is then in
+   * the same groups. Its siblings stop with it. It also ends the waits of a start().
    * @param options `lingerMs`: the longest time for the whole stop, in milliseconds. An aborted
    *   `signal` ends all waiting at once.
    * @throws UsageError if an option is wrong, and the node then runs on. For an unknown option, it

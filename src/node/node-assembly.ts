@@ -27,6 +27,7 @@ import { Rights } from './devices/rights.ts'
 import { Dispatcher, type EventObserver } from './dispatcher.ts'
 import { Driver } from './driver.ts'
 import type { Shutdown } from './ending/shutdown.ts'
+import { announceStop } from './ending/stop-announcement.ts'
 import { ValueDelivery } from './ending/value-delivery.ts'
 import { repeat } from './lifecycle/periodic-loop.ts'
 import { SharedTick } from './lifecycle/shared-tick.ts'
@@ -377,7 +378,7 @@ export class NodeAssembly {
       clock: this.#lyre.clock,
       emit: (event) => events.dispatch(event),
       search: (signal) => searchAtStart(this, signal),
-      announceStop: () => events.announceStop(),
+      announceStop: () => announceStop(this),
       hasKeptValue: () => this.valueDelivery.hasKeptValue(),
       started: () => events.emit({ type: 'start' }),
       checked: () => {

@@ -3,7 +3,7 @@
 
 import { isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import type { Path } from '../../protocol/base/plain-data.ts'
-import { channelOfGroup } from '../../protocol/channels/channels.ts'
+import { channelOfGroup, STOPPING_GROUP } from '../../protocol/channels/channels.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { MessageCounts } from '../../protocol/peers/peer/queued-message.ts'
@@ -121,6 +121,9 @@ export class Sender {
     // uuidOf() is inlined here, to save a call for each message.
     const uuid = target?.length === UUID_DIGITS ? target : this.uuidOf(peer)
     const frames = framesOf(content, node.settings.limits, OBJECT_IN_WHISPER)
+    const harmony = this.#harmony
+    if (harmony.peerCount(STOPPING_GROUP) > 0 && harmony.hasJoined(uuid, STOPPING_GROUP)) return 0
+
     const wrapped = node.channels?.wrap(uuid, frames) ?? frames
     const count = this.send(uuid, undefined, wrapped, {
       content,

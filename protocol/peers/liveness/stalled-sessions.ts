@@ -22,6 +22,8 @@ export interface StalledSession {
 const ATTEMPTS_APART_MS = 7_000
 /** How long the last attempt may take before the session counts as stalled. */
 const GRACE_MS = 3_000
+/** A message that dropouts have interrupted may still arrive. 64 MiB take this long at 2 Mbit/s. */
+const HOPELESS_MS = 300_000
 
 /** A possible stall: the message after the first `count` ones has not arrived. */
 interface Blockage {
@@ -73,6 +75,11 @@ export class StalledSessions {
    */
   repeats(peer: PeerRecord): boolean {
     return this.#out.get(peer)?.isRepeated === true
+  }
+
+  /** Whether our messages to a peer have been blocked for so long that no stop waits for them. */
+  isHopeless(peer: PeerRecord, now: number): boolean {
+    return now >= (this.#out.get(peer)?.stallAt ?? NEVER) + HOPELESS_MS
   }
 
   /** This node replaces its connection to a peer, because nothing comes back. */

@@ -47,8 +47,11 @@ interface StoppingNode {
   warn(text: string): void
   /** Whether the program has a value that peers keep after the node is gone. */
   hasKeptValue(): boolean
-  /** Emits `stop` to the program, although the stop is still under way. */
-  announceStop(): void
+  /**
+   * Emits `stop` to the program, although the stop is still under way.
+   * @returns a function that restores the groups for the next start.
+   */
+  announceStop(): () => void
 }
 
 /** What a stop needs of the objects that exist only between start() and stop(). */
@@ -134,15 +137,19 @@ export class Shutdown {
     const deadlines = new StopDeadlines(linger, hasProgram, now)
     await this.#letReadersFinish(readers, deadlines)
 
-    const announcement = deadlines.mayBeLong ? clock.timer(this.#node.announceStop) : undefined
-    announcement?.set(now() + BRIEF_MS)
+    let restoreGroups: (() => void) | undefined
+    const announcement = clock.timer(() => {
+      restoreGroups = this.#node.announceStop()
+    })
+    if (deadlines.isPatient) announcement.set(now() + BRIEF_MS)
     await this.#askForeignPeersDuring(this.#endWork(deadlines))
     await this.#askForeignPeersDuring(this.#handOver(deadlines.brief()))
     const { late, exited } = await this.#awaitConfirmations(deadlines)
     if (deadlines.allowsTime) this.unsentWarning.handleUnconfirmed(late, exited)
     await this.#deliverLog(deadlines.forLog())
     await this.#sayGoodbyeAndClose(ending, deadlines)
-    announcement?.set(NEVER)
+    announcement.set(NEVER)
+    restoreGroups?.()
     ending.end()
   }
 

@@ -27,9 +27,9 @@ export class StopDeadlines {
   readonly signal: AbortSignal | undefined
   /** Whether the program has asked for more time than the brief steps get by default. */
   readonly isProlonged: boolean
-  readonly #now: () => number
   /** Whether handlers and recipients get longer than the brief steps. */
-  readonly #isPatient: boolean
+  readonly isPatient: boolean
+  readonly #now: () => number
   readonly #readersMs: number
   #briefMs: number
   #beganAt: number
@@ -38,7 +38,7 @@ export class StopDeadlines {
   constructor({ lingerMs, signal }: Linger, hasProgram: boolean, now: () => number) {
     this.signal = signal
     this.#now = now
-    this.#isPatient = hasProgram && lingerMs === undefined
+    this.isPatient = hasProgram && lingerMs === undefined
     this.#readersMs = lingerMs === undefined ? HANDLERS_MS : lingerMs - BRIEF_MS
     this.#briefMs = lingerMs ?? BRIEF_MS
     this.#beganAt = now()
@@ -50,11 +50,6 @@ export class StopDeadlines {
    */
   get allowsTime(): boolean {
     return this.#briefMs > 0 && !this.signal?.aborted
-  }
-
-  /** Whether the stop can take longer than BRIEF_MS after the readers of feeds have finished. */
-  get mayBeLong(): boolean {
-    return this.#isPatient || this.isProlonged
   }
 
   /** For libraries and hooks to send, and for peers that are not recipients to confirm. */
@@ -69,12 +64,12 @@ export class StopDeadlines {
 
   /** For running rounds and calls, after brief(). */
   forHandlers(): DeliveryLimits {
-    return this.#limits(this.#isPatient ? HANDLERS_MS : 0)
+    return this.#limits(this.isPatient ? HANDLERS_MS : 0)
   }
 
   /** For the recipients of the program's messages, after brief(). A dead one exits by itself. */
   forRecipients(): DeliveryLimits {
-    return this.#limits(this.#isPatient ? NEVER : 0)
+    return this.#limits(this.isPatient ? NEVER : 0)
   }
 
   /** After a wait for handlers, the later steps get what is left, but at least BRIEF_MS. */
@@ -92,7 +87,7 @@ export class StopDeadlines {
   /** How long the connections may take to write the goodbye and to close. */
   goodbyeMs(): number {
     if (this.signal?.aborted) return 0
-    return Math.max(this.#leftMs(), this.#isPatient ? this.#reservedMs() : 0)
+    return Math.max(this.#leftMs(), this.isPatient ? this.#reservedMs() : 0)
   }
 
   /** How long each participant may take to close, after the connections are closed. */

@@ -101,3 +101,65 @@ t.test('harmony.md 6.7: a slow link can use lingerMs, which later messages do no
   t.ok((await stop({ lingerMs: 60_000 })) < 9_000)
   t.strictSame([heard[0], heard.at(-1)], ['picture', 'goodbye'])
 })
+
+/** Ada stops while bob is unreachable, so her stop goes on after its event. Eve is still here. */
+async function stopWithoutRecipient(t) {
+  const { simulation, ada, bob } = await meet(t)
+  const eve = simulation.createLyre({ name: 'eve' })
+  const seen = []
+  for (const type of ['shout', 'whisper', 'value', 'stop']) ada.on(type, () => seen.push(type))
+  ada.join('HEAT')
+  await eve.start()
+  await simulation.run(2_000)
+
+  simulation.crash(bob)
+  ada.whisper(bob.uuid, 'last words')
+  const stopping = ada.stop()
+  await simulation.run(990)
+  return { simulation, ada, eve, seen, stopping }
+}
+
+t.test('no message or value follows the event stop', async (t) => {
+  const { simulation, ada, eve, seen, stopping } = await stopWithoutRecipient(t)
+  simulation.setLinks({ latencyMs: 100 })
+  eve.shout('HEAT', 'on')
+  eve.whisper(ada.uuid, 'on')
+  eve.set('temperature', 5)
+  await simulation.runUntil(stopping, { timeoutMs: 40_000 })
+  t.strictSame(seen, ['stop'])
+})
+
+t.test('a node is no recipient from its event stop to its next start', async (t) => {
+  const { simulation, ada, eve, seen, stopping } = await stopWithoutRecipient(t)
+  const send = () => [eve.shout('HEAT', 'on'), eve.whisper(ada.uuid, 'on')]
+  await simulation.run(500)
+  t.equal(ada.state, 'stopping')
+  t.strictSame(send(), [0, 0])
+
+  await simulation.runUntil(stopping, { timeoutMs: 40_000 })
+  await ada.start()
+  await simulation.run(3_000)
+  t.strictSame(send(), [1, 1])
+  await simulation.run(100)
+  t.strictSame(seen, ['stop', 'shout', 'whisper'])
+})
+
+t.test('with a lingerMs, the program gets messages until the stop has ended', async (t) => {
+  const { simulation, ada, bob, stop } = await meet(t)
+  const seen = []
+  for (const type of ['whisper', 'exit', 'stop']) ada.on(type, () => seen.push(type))
+  simulation.setLinks({ bandwidthBytes: 25_000 })
+  bob.on('whisper', () => bob.whisper(ada.uuid, 'thanks'))
+  ada.whisper(bob.uuid, new Uint8Array(50_000))
+  ada.whisper(bob.uuid, new Uint8Array(50_000))
+  await stop({ lingerMs: 60_000 })
+  t.strictSame([seen[0], ...seen.slice(-2)], ['whisper', 'exit', 'stop'])
+})
+
+t.test('harmony.md 6.8: a stop gives up on a message that never gets through', async (t) => {
+  const { simulation, ada, bob, warnings } = await meet(t)
+  simulation.setLinks({ packetBytesMax: 1_400 })
+  ada.whisper(bob.uuid, new Uint8Array(35_000))
+  await simulation.runUntil(ada.stop(), { timeoutMs: 360_000 })
+  t.match(warnings, wholeList([/^contact-stuck/, /^work-unsent: .* 1 message to bob/]))
+})
