@@ -1,4 +1,5 @@
-// The pages in which a reader keeps the entries that its schema has refused. storage.md, section 12.
+// The pages in which a reader keeps the entries that its schema has refused. storage.md,
+// section 12.
 
 import { Writer } from '../base/bytes.ts'
 import { readerOfState } from './saved-state.ts'

@@ -156,14 +156,14 @@ t.test('lyre web follows a new group after many others have come and gone', asyn
   const beaconPort = await freePort()
   const [{ lyre }] = await createNodes(t, ['ada'], { beaconPort })
   callCommand(t, ['web', '--listen', '0', '--interface', '127.0.0.1', '--port', String(beaconPort)])
-  await lyre.waitForPeers(1)
+  await lyre.waitForPeers(1, { visitors: true })
   for (let job = 0; job < 5_000; job++) {
     lyre.join(`job ${job}`)
     lyre.leave(`job ${job}`)
     await lyre.drained()
   }
   lyre.join('HALL')
-  await t.resolves(lyre.waitForPeers(1, { group: 'HALL', timeoutMs: 20_000 }))
+  await t.resolves(lyre.waitForPeers(1, { group: 'HALL', visitors: true, timeoutMs: 20_000 }))
 })
 
 t.test('--lan does not widen the host that --listen names', async (t) => {

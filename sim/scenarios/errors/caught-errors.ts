@@ -33,8 +33,8 @@ const TEXT_LENGTH_MAX = 200
 const THROWN_AT = 'thrown at '
 const NO_OWN_SITE = 'a line of a package'
 const RECENT_MAX = 16
-/** How long the start of a process lasts. */
-const START_MS = 1_000
+/** How long the start of a process lasts, with the search of its node. */
+const START_MS = 3_000
 const BAD_REQUEST = 400
 const SERVER_ERROR = 500
 

@@ -303,8 +303,8 @@ export interface Feed<Value = unknown, Input = Value> extends EventEmitter<FeedE
   fetched(options?: FeedWaitOptions): Promise<void>
   /**
    * Makes this node and all present ones forget an absent reader or keeper, so that it has no
-   * backlog and fetched() does not wait for it. Keepers relay this to absent writers. A reader that returns is tracked
-   * again. Other nodes obey only if this machine has the right `keep`.
+   * backlog and fetched() does not wait for it. Keepers relay this to absent writers. A reader that
+   * returns is tracked again. Other nodes obey only if this machine has the right `keep`.
    * @param reader its name or its id, as listed by status(). A name selects all absent readers with
    *   that name.
    */

@@ -96,14 +96,10 @@ t.test('an expected error counts if the work of its program ends with it', async
     (await warningsOf(t, head + code, { fetch: () => Response.error() })).length === 1
   t.ok(
     await hasEnded(
-      'async function main() { await startLyre({ searchMs: 0 }); await post() }; main().catch(console.error)',
+      'async function main() { await startLyre(); await post() }; main().catch(console.error)',
     ),
   )
-  t.ok(
-    await hasEnded(
-      'await startLyre({ searchMs: 0 }); setInterval(() => {}, 900); loop().catch(console.error)',
-    ),
-  )
+  t.ok(await hasEnded('await startLyre(); setInterval(() => {}, 900); loop().catch(console.error)'))
   t.ok(await hasEnded('try { await loop() } catch (error) { console.error(error) }'))
   const endless = 'while (true) { await sleep(500); if (count++ > 3) await post() }'
   t.ok(
@@ -111,7 +107,7 @@ t.test('an expected error counts if the work of its program ends with it', async
       `let count = 0; setInterval(() => {}, 900); try { ${endless} } catch (error) { console.error(error) }`,
     ),
   )
-  t.notOk(await hasEnded('await startLyre({ searchMs: 0 }); post().catch(console.error)'))
+  t.notOk(await hasEnded('await startLyre(); post().catch(console.error)'))
 })
 
 t.test('a handler of unhandledRejection is called, and the error is named', async (t) => {

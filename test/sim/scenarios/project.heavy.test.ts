@@ -88,7 +88,7 @@ t.test('a missing right fails the run, even if the program catches the error', a
 t.test('a program that hangs before its node starts again has not recovered', async (t) => {
   const lock = `${IDLE} if (fs.existsSync('/tmp/lock')) await new Promise(() => {})
     fs.writeFileSync('/tmp/lock', '');`
-  const { failure } = await play(write(t, lock + START), [crash('pi/one', 'kill', 1_000, 100)])
+  const { failure } = await play(write(t, lock + START), [crash('pi/one', 'kill', 4_000, 100)])
   t.match(failure, { check: 'one runs again without a problem' })
 })
 

@@ -7,7 +7,7 @@ import { writeProject } from '../../support/program-files.ts'
 import { totalsOf } from '../../support/scenarios.ts'
 
 /** It takes one line, so the code of each program begins in line 2. */
-const HEAD = `import { saveFile, startLyre } from 'lyre'; import { all, defineService, serve, use } from 'lyre/services'; import { openFeed } from 'lyre/feeds'; import { openMap } from 'lyre/maps'; import { whileLeader } from 'lyre/leaders'; import http from 'node:http'; import { setTimeout as sleep } from 'node:timers/promises'; const lamp = defineService('lamp'); const lyre = await startLyre()\n`
+const HEAD = `import { saveFile, startLyre } from 'lyre'; import { all, defineService, serve, use } from 'lyre/services'; import { openFeed } from 'lyre/feeds'; import { openMap } from 'lyre/maps'; import { whileLeader } from 'lyre/leaders'; import http from 'node:http'; import { setTimeout as sleep } from 'node:timers/promises'; const lamp = defineService('lamp'); const lyre = await startLyre({ searchMs: 0 })\n`
 const LAMP = 'serve(lyre, lamp, { set() {} })'
 const MISSPELT = `lyre.every(2_000, () => use(lyre, defineService('lamb'), { findMs: 500 }).set()`
 const CAMERA = { camera: { lyre: 'pipe -- camera', may: { serve: ['lamb'], set: ['motion'] } } }

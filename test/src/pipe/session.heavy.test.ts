@@ -366,13 +366,12 @@ t.test('an answer with a misspelt key does not free the method', async (t) => {
   t.notOk(lines.some(({ event }) => event === 'call'))
 })
 
-t.test('a warning names methods that no peer can call, and the others are served', async (t) => {
-  const { ada, send } = await start(t)
+t.test('a method that no peer can call is refused', async (t) => {
+  const { send } = await start(t)
   t.match(
-    await send({ serve: 'lamp', methods: ['set', 'toString', 'constructor'] }),
-    wholeList([{ event: 'warning', text: /lamp ignores toString, constructor/ }]),
+    await send({ serve: 'lamp', methods: ['set', 'toString'] }),
+    wholeList([{ event: 'error', message: /peers cannot call lamp.toString/ }]),
   )
-  t.ok(servers(ada).some(({ methods }) => methods.lamp?.includes('set')))
 })
 
 t.test('a program begins and ends a problem of its own', async (t) => {

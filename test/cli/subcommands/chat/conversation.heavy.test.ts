@@ -32,6 +32,7 @@ async function startChat(t: Test, options: Options = {}) {
     createLyre({
       interface: '127.0.0.1',
       beaconIntervalMs: 100,
+      isInternal: true,
       ...node,
       name: nick,
       beaconPort,

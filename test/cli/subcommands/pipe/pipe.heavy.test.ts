@@ -2,6 +2,7 @@
  * `lyre pipe` as a program uses it: JSON lines in both directions, between processes on loopback.
  */
 
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { text } from '../../../../src/index.ts'
 import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
@@ -132,6 +133,8 @@ t.test('a bad line is answered by an error that quotes it', async (t) => {
   const long = { line: `\ufffd${'x'.repeat(199)}…` }
   t.match(JSON.parse(await node.next('"event":"error"')), long)
 
+  // The start leaves its own groups a turn later.
+  await nextTurn()
   node.type('')
   node.type('{"join":"A"}\r')
   node.type('{"diagnostics":true}')
@@ -242,47 +245,25 @@ t.test('waitForPeers delays the next commands until the peers are there', async 
   t.same(heard, ['hello'])
 })
 
-t.test('a slow reader misses events and is told how many', async (t) => {
-  const printed = t.capture(console, 'warn', () => {}).args
+t.test('a slow reader misses no event', async (t) => {
   const port = await freePort()
   const slow = callCommand(t, ['pipe', ...LOOPBACK, '--port', String(port), '--group', 'CHAT'])
-  await slow.next('"event":"start"')
   const bob = await startPipe(t, port, '--name', 'bob')
   await bob.next('join')
   await slow.next('"event":"enter"')
 
   slow.process.stdout?.pause()
   t.teardown(() => slow.process.stdout?.resume())
-
   const count = 16_000
-  let diagnostics: Line
-  // Each wait has a time limit, so it covers only a little work, and no backlog remains for the
-  // stop.
-  for (let sent = 1; sent <= count; sent++) {
-    bob.send({ shout: 'CHAT', content: `${sent}` })
-    if (sent % 200 !== 0) continue
-    bob.send({ diagnostics: true })
-    diagnostics = (await reply(bob, 'diagnostics')).diagnostics
-  }
-  t.match(
-    diagnostics.peers,
-    wholeList([{ state: 'entered' }]),
-    'the peer of the slow reader is alive',
-  )
-
+  for (let sent = 1; sent <= count; sent++) bob.send({ shout: 'CHAT', content: `${sent}` })
   bob.send({ stop: true })
   t.equal(await bob.exited, 0)
+
   slow.process.stdout?.resume()
-  await slow.next('"event":"overrun"')
+  await slow.next('"event":"exit"')
   slow.end()
   t.equal(await slow.exited, 0)
-
-  const lines: Line[] = slow.lines.items.map((line) => JSON.parse(line))
-  const heard = lines.filter(({ event }) => event === 'shout').length
-  const missed = lines.reduce((sum, line) => sum + (line.event === 'overrun' ? line.count : 0), 0)
-  t.ok(heard >= 10_000, `${heard} events were kept`)
-  t.ok(missed > 0 && heard + missed >= count, `${missed} were dropped`)
-  t.same(printed(), [], 'the command gives no advice about its own loop')
+  t.equal(slow.lines.items.filter((line) => line.includes('"event":"shout"')).length, count)
 })
 
 t.test('a closed output ends the node with a goodbye and code 1', async (t) => {

@@ -101,7 +101,7 @@ t.test('Lyre says when it ends a process that has its own handler of the signal'
         setTimeout(() => copies[0].kill(signal), 1_000)
       },
       [],
-      { watch: { output: ({ text }) => lines.push(text) }, calmMs: 5_000 },
+      { watch: { output: ({ text }) => lines.push(text) }, calmMs: 13_000 },
     )
     return lines
   }

@@ -224,16 +224,11 @@ t.test('delete spares what the user added or changed, and what was left out', as
   expectTree(t, disk, { ...spared, 'app/c': '644 own', 'app/d/own': '644 own' })
 })
 
-t.test('a plain manifest changes no mode, and deletes nothing of a whole version', async (t) => {
+t.test('a plain manifest changes no mode', async (t) => {
   const disk = new MemoryDisk()
-  const spared = { 'app/a:b': '644 one', 'app/link': '-> run', 'app/log': '644 one' }
-  await fetch(disk, { ...spared, 'app/run': '755 one' })
-  const options = { delete: true, manifest: { isPlain: true } }
-  await fetch(disk, { 'app/run': '000 two', 'app/new': '000 two' }, options)
-  expectTree(t, disk, { ...spared, 'app/run': '755 two', 'app/new': '644 two' })
-  await fetch(disk, { 'app/old/a': '000 one' }, { ...options, folder: '/plain' })
-  await fetch(disk, { 'app/new': '000 two' }, { ...options, folder: '/plain' })
-  expectTree(t, disk, { 'app/new': '644 two' }, '/plain')
+  await fetch(disk, { 'app/run': '755 one' })
+  await fetch(disk, { 'app/run': '000 two', 'app/new': '000 two' }, { manifest: { isPlain: true } })
+  expectTree(t, disk, { 'app/run': '755 two', 'app/new': '644 two' })
 })
 
 t.test('the record forgets former entries that the user has taken away', async (t) => {

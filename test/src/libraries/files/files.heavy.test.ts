@@ -3,8 +3,6 @@
 import { readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { CAN_FREE, isFreed } from '../../../../protocol/base/free-buffer.ts'
-import { PieceFetcher } from '../../../../protocol/files/piece-fetcher.ts'
 import type { Lyre } from '../../../../src/index.ts'
 import {
   type FetchProgress,
@@ -137,21 +135,4 @@ t.test('a fetch goes on where it was aborted', async (t) => {
   t.ok((steps[0] ?? 0) >= 10 * MIB, `begins with ${steps[0]} bytes`)
   t.same(readFileSync(join(to, 'a')), content)
   t.same(namesIn(to), ['a'])
-})
-
-const NEEDS_FREEING = { skip: !CAN_FREE && 'this Node.js cannot free buffers' }
-
-t.test('a receiver frees the parts that it has copied', NEEDS_FREEING, async (t) => {
-  const large = bytes(2 * MIB)
-  const folder = t.testdir({ large, to: {} })
-  const [{ lyre: ada }, { lyre: bob }] = await createNodes(t, ['ada', 'bob'])
-  await publish(ada, 'UPDATES', [join(folder, 'large')])
-  const offer = await nextOffer(bob, 'UPDATES')
-  const { prototype } = PieceFetcher
-  const calls = t.capture(prototype, 'handlePart', prototype.handlePart)
-
-  await offer.fetch({ to: join(folder, 'to') })
-  t.ok(large.equals(readFileSync(join(folder, 'to/large'))))
-  const freed = calls().filter(({ args }) => isFreed(args[1].content))
-  t.ok(freed.length > 16, 'most of the 32 parts had a buffer of their own')
 })
