@@ -81,13 +81,15 @@ function leastDecimalsFor({ min, max }: FieldSummary): number {
 
 /**
  * Each text that a summary counts as a number becomes one, or a sum of the column would silently
- * lack some. The format shows all its digits.
+ * lack some. The format shows all its digits. A text with more digits than a spreadsheet keeps
+ * stays text.
  */
 export function readingCellOf(cell: Cell): Cell {
   const isLarge = typeof cell === 'number' && Math.abs(cell) >= EXPONENT_MIN
   const match = typeof cell === 'string' || isLarge ? DECIMAL.exec(String(cell)) : null
   if (match === null) return cell
 
-  const [, , fraction = '.'] = match
+  const [, whole = '', fraction = '.'] = match
+  if (typeof cell === 'string' && whole.length + fraction.length - 1 > DIGITS_MAX) return cell
   return { number: Number(cell), format: Math.min(DIGITS_MAX, fraction.length - 1) }
 }

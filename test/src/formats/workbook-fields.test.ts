@@ -57,3 +57,8 @@ t.test('a label chooses the figures of its field', async (t) => {
   t.strictSame(cellsWith(['min', 'max'], boolean), [{ number: 0.5, format: 'share' }])
   t.strictSame([cellsWith([]), cellsWith([], boolean)], [[], []])
 })
+
+t.test('a text of more than 15 digits stays text', async (t) => {
+  t.equal(readingCellOf('1767225600.123456'), '1767225600.123456')
+  t.same(readingCellOf('1767225600.12345'), { number: 1767225600.12345, format: 5 })
+})
