@@ -34,7 +34,8 @@ export function readLogArguments(given: unknown, values: readonly unknown[], hid
     typeof text === 'string' &&
     values.length <= 2 &&
     isFields(fields) &&
-    !fillsPlace(values)
+    !fillsPlace(values) &&
+    !needsConsole(values)
   )
     return { level, text, fields }
 
@@ -81,7 +82,8 @@ function partsOf(
   const shown = others.length > 0 ? others : objects.slice(0, 1)
   const [first = '', ...rest] = shown.map((value) => wordsOf(value, hide))
   const losesObject = objects.some((object) => lost.includes(object) && !shown.includes(object))
-  if (losesObject || losesUndefined(values, shown) || misplaces(first, values, shown)) {
+  const isLossy = losesObject || losesUndefined(values, shown)
+  if (isLossy || needsConsole(values) || misplaces(first, values, shown)) {
     return { text: consoleTextOf(values, hide), fields }
   }
 
@@ -130,6 +132,20 @@ function fillsPlace(values: readonly unknown[]): boolean {
   return typeof values[0] === 'string' && values[0].search(WORD_PLACE) >= 0
 }
 
+/** Whether the text has `%%`, a placeholder for data, or a `%s` that an object fills. */
+function needsConsole(values: readonly unknown[]): boolean {
+  const formatIndex = values.findIndex((value) => !becomesFields(value))
+  const format = values[formatIndex]
+  if (typeof format !== 'string' || !format.includes('%')) return false
+
+  const rest = values.slice(formatIndex + 1)
+  if (rest.every((value) => value === undefined)) return false
+  const places: string[] = format.match(CONSOLE_PLACE) ?? []
+  const takesData = (place: string, index: number): boolean =>
+    'joO'.includes(place.charAt(1)) || (place === '%s' && becomesFields(rest[index]))
+  return places.includes('%%') || places.slice(0, rest.length).some(takesData)
+}
+
 /** Whether `shown` would fill a placeholder in `first` with another argument than console does. */
 function misplaces(first: string, values: readonly unknown[], shown: readonly unknown[]): boolean {
   if (shown.length <= 1 || !first.includes('%')) return false
@@ -165,7 +181,9 @@ function consoleTextOf(values: readonly unknown[], hide: Hide | undefined): stri
   const styles: string[] = []
   const filled = format.replace(CONSOLE_PLACE, (place) => {
     if (place === '%%') return '%'
+    const isString = typeof values[values.length - rest.length] === 'string'
     const word = rest.shift()
+    if (place === '%j' && isString) return JSON.stringify(word)
     if (word === undefined || place !== '%c') return word ?? place
     styles.push(word)
     return ''

@@ -77,6 +77,10 @@ t.test('no argument fills the placeholder of another', async (t) => {
   for (const [values, text] of [
     [['%s failed %d times', { id: 7 }, 3], '{"id":7} failed 3 times'],
     [['%j has %d%%', [1], 3], '[1] has 3%'],
+    [['set %o', { mode: 1 }], 'set {"mode":1}'],
+    [['%j and %O', 'a', [1]], '"a" and [1]'],
+    [['at %s', new Date(0)], 'at 1970-01-01T00:00:00.000Z'],
+    [['%d%% full', 80], '80% full'],
     [['it is %s', undefined], 'it is undefined'],
     [['%s and %s or %s', undefined, 2], 'undefined and 2 or %s'],
     [['%%s is %s', 'a place'], '%s is a place'],
