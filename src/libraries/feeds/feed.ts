@@ -34,7 +34,7 @@ import type { FeedContext, HandlerCalls } from './context.ts'
 import { DeliveryConfirmations } from './delivery-confirmations.ts'
 import { FetchConfirmations } from './fetch-confirmations.ts'
 import { MessageRouter } from './message-router.ts'
-import { entryOf, formatId, type ReadSettings, readSettingsOf, valueOfEntry } from './options.ts'
+import { type EntryId, entryOf, formatId, type ReadSettings, readSettingsOf, valueOfEntry } from './options.ts'
 import { PositionFile } from './position-file.ts'
 import { ReadLoop } from './read-loop.ts'
 import type { SavedPeerStates } from './remembered-peers.ts'
@@ -173,10 +173,17 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   append(value: unknown, options: AppendOptions = {}): Promise<string> {
     this.#firstAppendSite ??= captureSite(OpenFeed.prototype.append)
     const describe = (): string => `append() to the feed ${this.name}`
-    return noteWork(this.#append(value, options), OpenFeed.prototype.append, describe)
+    let appending: Promise<string>
+    try {
+      appending = this.#append(value, options)
+    } catch (error) {
+      appending = Promise.reject(error)
+    }
+    return noteWork(appending, OpenFeed.prototype.append, describe)
   }
 
-  async #append(value: unknown, options: AppendOptions): Promise<string> {
+  /** It is not async, because an import would keep a suspended call in memory for each row. */
+  #append(value: unknown, options: AppendOptions): Promise<string> {
     this.#checkOpen()
     const entry = this.#entryOf(value, options)
     const { scope, accessControl, store } = this.#context
@@ -189,8 +196,11 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
       this.#context.reports.handleUuidAsName(entry.to)
     const appending = store.append(entry)
     this.#lastAppend = appending
-    const { epoch, number } = await this.#context.reports.watchAppend(appending)
-    const id = { epoch, number, to: entry.to }
+    const { to } = entry
+    return this.#context.reports.watchAppend(appending, (id) => this.#handleAppend({ ...id, to }))
+  }
+
+  #handleAppend(id: EntryId): string {
     this.#context.reports.entries.appended++
     noteDone('entries')
     noteOffer('feed', this.name)

@@ -74,27 +74,32 @@ export class FeedReports {
   }
 
   /** Also reports a failed append() as a problem, because its caller might only log the error. */
-  async watchAppend<Result>(appending: Promise<Result>): Promise<Result> {
+  watchAppend<Result, Next>(
+    appending: Promise<Result>,
+    stored: (result: Result) => Next,
+  ): Promise<Next> {
     this.#appends.begin()
-    try {
-      const result = await appending
+    const succeed = (result: Result): Next => {
+      this.#appends.end()
       this.handleSuccess('append')
       if (this.#fullTimer.isSet) this.#scope.settle('feed-full', this.feed)
-      return result
-    } catch (error) {
-      const text = `the feed ${this.feed} cannot store new entries: ${(error as Error).message}`
-      if (error instanceof FeedFullError) {
-        const why = this.describeFull() ?? error.message
-        this.#scope.raise('feed-full', why, { subject: this.feed, topic: this.feed })
-        this.#fullTimer.within(FULL_CHECK_MS)
-        throw new FeedFullError(why)
-      }
-      if (!(error instanceof UsageError))
-        this.#scope.note('feed-unwritten', text, { subject: this.feed, topic: 'append' })
-      throw error
-    } finally {
-      this.#appends.end()
+      return stored(result)
     }
+    return appending.then(succeed, this.#failAppend)
+  }
+
+  readonly #failAppend = (error: unknown): never => {
+    this.#appends.end()
+    if (error instanceof FeedFullError) {
+      const why = this.describeFull() ?? error.message
+      this.#scope.raise('feed-full', why, { subject: this.feed, topic: this.feed })
+      this.#fullTimer.within(FULL_CHECK_MS)
+      throw new FeedFullError(why)
+    }
+    const text = `the feed ${this.feed} cannot store new entries: ${(error as Error).message}`
+    if (!(error instanceof UsageError))
+      this.#scope.note('feed-unwritten', text, { subject: this.feed, topic: 'append' })
+    throw error
   }
 
   handleStoreProblem(problem: StoreProblem): void {

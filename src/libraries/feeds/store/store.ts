@@ -183,17 +183,23 @@ class FileStore implements Store {
     return unite(this.#logSet.of(origin).flatMap(({ unsyncedRange }) => unsyncedRange ?? []))
   }
 
-  async append(entry: Entry): ReturnType<Store['append']> {
-    this.#checkOpen()
-    const { length } = entry.value
-    const { bytesMax } = this
-    if (length > bytesMax / 4) {
-      throw new UsageError(
-        `an entry of ${length} bytes needs a bytesMax of at least ${4 * length}, but the feed ${this.#name} has ${bytesMax}`,
-      )
+  append(entry: Entry): ReturnType<Store['append']> {
+    try {
+      this.#checkOpen()
+      this.#checkSize(entry)
+    } catch (error) {
+      return Promise.reject(error)
     }
     this.#stepSoon()
-    return await this.#writeBatcher.append(entry)
+    return this.#writeBatcher.append(entry)
+  }
+
+  #checkSize({ value: { length } }: Entry): void {
+    const { bytesMax } = this
+    if (length <= bytesMax / 4) return
+    throw new UsageError(
+      `an entry of ${length} bytes needs a bytesMax of at least ${4 * length}, but the feed ${this.#name} has ${bytesMax}`,
+    )
   }
 
   async keep(origin: string, writer: string, batch: Batch): Promise<void> {
