@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 // Entry point of the `lyre` command: connects the process's streams, environment and signals to
-// program.ts, and sets the exit code. `lyre sim` also starts this file in worker threads, which
-// execute its runs.
+// program.ts, and sets the exit code. It also runs in worker threads: `lyre sim` executes its runs
+// there, and `lyre log` saves its records.
 
-import { isMainThread } from 'node:worker_threads'
+import { isMainThread, workerData } from 'node:worker_threads'
 import { call } from './program.ts'
 
 /**
@@ -12,6 +12,10 @@ import { call } from './program.ts'
 const LEAVE_TIMEOUT_MS = 5_000
 
 async function main(): Promise<void> {
+  if (!isMainThread && workerData?.storeSettings !== undefined) {
+    const { serveStores } = await import('../src/log-store/store-worker.ts')
+    return serveStores(workerData)
+  }
   if (!isMainThread) {
     const { playTasks } = await import('../sim/sweeps/worker-tasks.ts')
     const { CONTENT_BYTES, captured, captureLine } = await import('./subcommands/trace/capture.ts')

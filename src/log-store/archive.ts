@@ -20,8 +20,9 @@ import { isRecord } from '../../protocol/base/plain-data.ts'
 import { type LogLine, UsageError } from '../index.ts'
 import { parseSavedObject } from '../json-lines/saved-json.ts'
 import { DuplicateDetector, type PresentNodes } from './duplicate-records.ts'
+import { measureSpace } from './free-space.ts'
 import { syncName } from './fsync.ts'
-import { deleteOldest } from './oldest-files.ts'
+import { deleteInExchange, deleteOldest } from './oldest-files.ts'
 import { readTracks, writeTracks } from './saved-tracks.ts'
 import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-failures.ts'
 
@@ -32,7 +33,7 @@ export type FilePath = string | Buffer
 export interface Rotation {
   readonly bytesMax: number
   readonly ageMaxMs: number
-  /** The limit for all files together. Default: none is deleted. */
+  /** The limit for all files together. Default: the disk keeps its reserve. */
   readonly folderBytesMax?: number | undefined
 }
 
@@ -72,8 +73,6 @@ export class LogArchive {
   constructor(folder: string, rotation: Rotation, handlers: StoreHandlers, present?: PresentNodes) {
     this.#present = present
     this.#folder = folder
-    const { bytesMax, folderBytesMax = Number.POSITIVE_INFINITY } = rotation
-    this.#rotation = { ...rotation, bytesMax: Math.min(bytesMax, folderBytesMax * FILE_SHARE) }
     this.#handlers = handlers
     this.#writeFailures = new WriteFailures(handlers)
     this.#saved = new DuplicateDetector(present, readTracks(folder))
@@ -83,6 +82,8 @@ export class LogArchive {
     } catch (cause) {
       throw new UsageError(`cannot save to ${folder}: ${(cause as Error).message}`, { cause })
     }
+    const { bytesMax, folderBytesMax: limit = measureSpace(folder).reserveBytes } = rotation
+    this.#rotation = { ...rotation, bytesMax: Math.min(bytesMax, limit * FILE_SHARE) }
   }
 
   /** How many lines were written and lost. */
@@ -167,6 +168,16 @@ export class LogArchive {
       if (isGone) throw error
     }
     if (isGone) this.#handlers.replaced?.(path, this.#file.path)
+    else if (this.#file.path !== path) this.#keepReserve(path, bytes)
+  }
+
+  /** Each finished file pays for one old file, so neither restarts nor other programs delete more. */
+  #keepReserve(finished: string, bytes: number): void {
+    if (this.#rotation.folderBytesMax !== undefined) return
+    const { roomBytes, reserveBytes } = measureSpace(this.#folder)
+    if (roomBytes >= 2 * this.#rotation.bytesMax) return
+    if (deleteInExchange(this.#folder, [finished, this.#file.path], bytes))
+      this.#handlers.crowded?.(reserveBytes)
   }
 
   /** Makes room for the whole file at once, so that few writes have to list the folder. */

@@ -12,10 +12,12 @@ import {
   type Stats,
 } from 'node:fs'
 import { dirname } from 'node:path'
+import { formatSize } from '../base/sizes.ts'
 import type { LogLine } from '../index.ts'
 import { findFile, makeFolder } from './archive.ts'
 import { Backlog } from './backlog.ts'
 import { BUSY_TIMEOUT_MS, isLocked, LogDatabase } from './database.ts'
+import { measureSpace } from './free-space.ts'
 import { syncFile, syncName } from './fsync.ts'
 import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-failures.ts'
 
@@ -187,6 +189,9 @@ export class LiveDatabase {
         return
       }
       const opened = this.#opened ?? this.#reopen()
+      const { roomBytes, reserveBytes } = measureSpace(opened.path)
+      if (roomBytes < 0)
+        throw new Error(`${formatSize(reserveBytes)} of its disk have to stay free, so make room there`)
       this.#insert(opened, lines)
       this.#recent.add(this.#waiting.take(), this.#timers.now)
       this.#lock = 'none'

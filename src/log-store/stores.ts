@@ -2,7 +2,8 @@
 // reported as a problem of the collector's node. If every store has lost lines, nodes keep their
 // records, and send them again later.
 
-import type { Collector, LogLine } from '../index.ts'
+import { formatSize } from '../base/sizes.ts'
+import type { LogLine } from '../index.ts'
 import { LogArchive, ROTATION } from './archive.ts'
 import type { PresentNodes } from './duplicate-records.ts'
 import { LiveDatabase, type Timers } from './live-database.ts'
@@ -11,15 +12,15 @@ import type { StoreCounts, StoreHandlers } from './write-failures.ts'
 /** The flags that choose the stores. */
 export interface StoreSettings {
   /** A folder. */
-  readonly save?: string
+  readonly save?: string | undefined
   /** Bytes. */
-  readonly saveMax?: number
+  readonly saveMax?: number | undefined
   /** Bytes. */
-  readonly rotateSize?: number
+  readonly rotateSize?: number | undefined
   /** Milliseconds. */
-  readonly rotateTime?: number
+  readonly rotateTime?: number | undefined
   /** A file. */
-  readonly sqlite?: string
+  readonly sqlite?: string | undefined
 }
 
 /**
@@ -36,12 +37,23 @@ interface Store {
   close(): void
 }
 
-interface StoreContext {
+export interface StoreContext {
   readonly network: Timers
   readonly printError: (why: string) => void
   readonly warn: (what: string) => void
 }
-type Keeper = Pick<Collector, 'lyre' | 'keeps'>
+
+/** What the stores need of their collector. */
+export interface Keeper {
+  keeps: boolean
+  readonly lyre?:
+    | {
+        readonly peers: PresentNodes
+        report(code: string, text: string, options: { readonly subject: string }): () => void
+      }
+    | null
+    | undefined
+}
 
 /**
  * Nodes are asked to resend their records once a store has worked for this long. The delay doubles
@@ -89,10 +101,6 @@ export class Stores {
     if (save === undefined && saveMax !== undefined)
       context.warn('--save-max limits only the folder of --save, so it has no effect here')
     this.#trustAll()
-  }
-
-  get paths(): string[] {
-    return this.#stores.map(({ path }) => path)
   }
 
   /** Whether a write or a sync has failed. */
@@ -157,6 +165,7 @@ export class Stores {
   #handlersOf(path: string): StoreHandlers {
     const { printError, warn } = this.#context
     let endProblem: (() => void) | undefined
+    let hasDeleted = false
     return {
       failed: ({ message }) => {
         const text = `cannot save to ${path}: ${message}; collecting continues, and saving is tried again`
@@ -168,6 +177,13 @@ export class Stores {
         endProblem?.()
         printError(
           `saving to ${path} works again; ${count} lines were not saved, unless their nodes send them again`,
+        )
+      },
+      crowded: (reserveBytes) => {
+        if (hasDeleted) return
+        hasDeleted = true
+        warn(
+          `the disk of ${path} has to keep ${formatSize(reserveBytes)} free, so each new file replaces the oldest: free the disk, move old files away, or choose --save-max`,
         )
       },
       locked: () => warn(`another program has locked ${path}; lines wait until it has finished`),

@@ -14,6 +14,8 @@ export interface StoreHandlers {
   replaced?(former: string, next: string): void
   /** Lines have waited for some time, because another program has locked the store. */
   locked?(): void
+  /** An old file was deleted, so that the disk keeps this reserve. */
+  crowded?(reserveBytes: number): void
 }
 
 /** How many lines were written and lost. */

@@ -8,7 +8,8 @@ import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/in
 import { heapBytesOf } from '../../../src/json-lines/saved-json.ts'
 import { ROTATION } from '../../../src/log-store/archive.ts'
 import { DuplicateDetector } from '../../../src/log-store/duplicate-records.ts'
-import { type StoreSettings, Stores } from '../../../src/log-store/stores.ts'
+import { openStores } from '../../../src/log-store/store-thread.ts'
+import type { StoreSettings } from '../../../src/log-store/stores.ts'
 import { hintAtDev } from '../../shared/dev-hint.ts'
 import { warningLines } from '../../shared/event-formatter.ts'
 import {
@@ -68,7 +69,7 @@ export function declare(subcommand: Subcommand): void {
   logOption(
     subcommand,
     '--save-max <size>',
-    'delete the oldest files of --save to stay within this size (default no limit)',
+    'delete the oldest files of --save to stay within this size (default the disk keeps a reserve)',
     parseSize,
   )
   logOption(
@@ -170,7 +171,8 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
       if (!signal.aborted) context.warn('the output is closed; saving continues')
     })
 
-    const stores = new Stores(settings, collector, context)
+    const file = saves && io.network === undefined ? io.file : undefined
+    const stores = await openStores(settings, collector, context, file)
     const printer = new LinePrinter(context, filterOf(settings))
     const duplicates = new DuplicateDetector(() => collector.lyre?.peers() ?? [])
 
@@ -183,8 +185,9 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
     const flush = () => {
       const lines = batch
       batch = []
-      stores.add(lines)
-      for (const line of lines) if (!saves || !duplicates.isRepeat(line)) printer.show(line)
+      stores.add(lines, () => {
+        for (const line of lines) if (!saves || !duplicates.isRepeat(line)) printer.show(line)
+      })
       // Update the counts while stopping, because a stopped collector has no diagnostics.
       if (signal.aborted) count()
     }
@@ -194,14 +197,16 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
       if (batch.push(line) === 1) queueMicrotask(flush)
     }
     collector.on('record', take).on('gap', take).on('restart', take)
-    collector.on('keep', () => {
+    collector.on('keep', (waitUntil) => {
       flush()
-      stores.keep()
+      // A collector that stops cannot tell its nodes later.
+      const synced = stores.keep(signal.aborted)
+      if (synced !== undefined) waitUntil(synced)
     })
     collector.on('starting', (lyre) => {
       showOwnWarnings(lyre, context)
       hintAtDev(lyre, settings, io)
-      for (const path of stores.paths) lyre.reportVolatile(path)
+      for (const path of [settings.save, settings.sqlite]) if (path) lyre.reportVolatile(path)
     })
 
     try {
@@ -227,6 +232,7 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
       count()
       await collector.stop()
       flush()
+      stores.drain()
       showSummary(known, duplicates, context)
     } finally {
       await collector.stop()

@@ -41,7 +41,7 @@ export interface LogReceiverHandlers {
   /** A record, or a note that records are missing. */
   event(event: CollectedEvent): void
   /** Called just before the receiver tells nodes that all events so far are saved. */
-  keep?(): void
+  keep?(): Promise<unknown> | undefined
   /** Asks the owner to reset its timer, because pollTimeout() may have moved earlier. */
   rearmTimer(): void
 }
@@ -267,9 +267,13 @@ export class LogReceiver {
     const acknowledgements = this.#acknowledgements.poll(now)
     if (acknowledgements.length === 0 || this.#isStopped) return
     const reading = this.#reading
-    this.#handlers.keep?.()
-    if (this.#keeps && reading === this.#reading)
+    const acknowledge = (): void => {
+      if (!this.#keeps || this.#isStopped || reading !== this.#reading) return
       for (const { peer, number } of acknowledgements) reading?.keep(peer, number)
+    }
+    const saving = this.#handlers.keep?.()
+    if (saving instanceof Promise) void saving.then(acknowledge)
+    else acknowledge()
   }
 
   #settle(now: number): void {

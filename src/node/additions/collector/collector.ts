@@ -66,8 +66,10 @@ export type CollectorEvents = {
    * The collector is about to tell nodes that all lines so far are saved, so they will erase their
    * saved copies. Fsync your files before the handler returns, and set `keeps` to false if that
    * fails. A handler of any event that throws sets it to false too.
+   * @param waitUntil takes the promise of a sync that goes on in the background. Nodes are told
+   *   when it has resolved.
    */
-  keep: () => void
+  keep: (waitUntil: (synced: Promise<unknown>) => void) => void
 }
 
 /** The objects that exist between start() and stop(). */
@@ -301,13 +303,19 @@ export class Collector extends EventEmitter<CollectorEvents> {
     })
   }
 
-  #emitKeep(): void {
-    try {
-      this.emit('keep')
-    } catch (error) {
+  /** @returns a promise that never rejects, if a handler syncs in the background. */
+  #emitKeep(): Promise<unknown> | undefined {
+    const syncs: Promise<unknown>[] = []
+    const fail = (error: unknown): void => {
       this.keeps = false
       this.#host.surface(error)
     }
+    try {
+      this.emit('keep', (synced) => void syncs.push(synced))
+    } catch (error) {
+      fail(error)
+    }
+    return syncs.length > 0 ? Promise.all(syncs).catch(fail) : undefined
   }
 
   #emit(line: LogLine): void {
