@@ -29,3 +29,13 @@ export function openForwardedStream(lyre: object): EventStream {
 export function shutdownOf(lyre: object): Shutdown {
   return requireInternals(lyre).shutdown
 }
+
+/** Adds a text to the crash record that the node logs if the process exits without stop(). */
+export function setLastOutput(lyre: object, text: string): void {
+  requireInternals(lyre).driver.log.lastOutput = text
+}
+
+/** Whether the node would log a crash. */
+export function isLogging(lyre: object): boolean {
+  return requireInternals(lyre).driver.log.diagnostics().level !== 'off'
+}

@@ -16,6 +16,7 @@ import {
   SIGNALLED,
 } from '../../shared/processes/process-tree.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
+import { watchErrors } from './last-errors.ts'
 import { createSocketPair, inputOf, readRest } from './program-input.ts'
 
 /** On a pipe, Python would hold back its output, and use the encoding of the system. */
@@ -30,9 +31,13 @@ export interface ProgramProcess {
   readonly output: Readable
   /** Resolves with its exit code, when it and all that it has started have ended. */
   readonly ended: Promise<number>
+  /** The end of its standard error, once it has ended. Empty without `errorsTo`. */
+  readonly lastErrors: Promise<string>
 }
 
 interface ProgramOptions extends Pick<ProcessIo, 'variables' | 'signal' | 'file'> {
+  /** Gets its standard error. Default: it inherits ours, which may be a terminal. */
+  readonly errorsTo?: Writable | undefined
   warn(text: string): void
   /** Gets the input that the program has ended without reading. */
   onUnread(bytes: Buffer): void
@@ -54,7 +59,7 @@ export async function startProgram(
   const child = spawn(program, args, {
     env: { ...DEFAULT_VARIABLES, ...options.variables, [mark]: '1' },
     detached: HAS_GROUPS,
-    stdio: [pair?.reader ?? 'pipe', 'pipe', 'inherit'],
+    stdio: [pair?.reader ?? 'pipe', 'pipe', options.errorsTo ? 'pipe' : 'inherit'],
   })
   if (child.pid === undefined) throw (await once(child, 'error'))[0]
   guard.watch(child.pid)
@@ -64,7 +69,9 @@ export async function startProgram(
     if (pair !== undefined) options.onUnread(await readRest(pair))
   })
   const input = inputOf(pair?.writer ?? (child.stdin as Writable), options)
-  return { input, output: child.stdout as Readable, ended }
+  const readErrors = options.errorsTo && watchErrors(child.stderr as Readable, options.errorsTo)
+  const lastErrors = ended.then(readErrors ?? (() => ''), () => '')
+  return { input, output: child.stdout as Readable, ended, lastErrors }
 }
 
 async function supervise(

@@ -4,7 +4,7 @@ import type { Writable } from 'node:stream'
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import { recordFirstCommand } from '../../../src/fleet/systemd/first-command.ts'
 import type { Lyre } from '../../../src/index.ts'
-import { openForwardedStream } from '../../../src/node/node-internals.ts'
+import { isLogging, openForwardedStream, setLastOutput } from '../../../src/node/node-internals.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { SIGNALLED } from '../../shared/processes/process-tree.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
@@ -47,6 +47,7 @@ export async function runProgram(
 
   const program = await startProgram(command, {
     ...io,
+    errorsTo: isLogging(lyre) ? errors : undefined,
     warn: (text) => log.warn(text),
     onUnread: (bytes) => log.handleUnread(bytes),
     onRead: () => events.backlog?.handleProgress(),
@@ -73,6 +74,7 @@ export async function runProgram(
     const code = await program.ended
     if (code !== 0 && !signal.aborted) {
       if (!(await connection.flush())) log.warn(`the last commands of ${name} may not be done`)
+      setLastOutput(lyre, await program.lastErrors)
       return crash(`${name} has failed with exit code ${code}`, code)
     }
   }

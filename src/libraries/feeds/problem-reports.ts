@@ -3,6 +3,7 @@
 import { isObject } from '../../../protocol/base/plain-data.ts'
 import {
   formatSize,
+  logFailure,
   type MetricSource,
   quoted,
   type ResettableTimer,
@@ -175,6 +176,7 @@ export class FeedReports {
     // `lyre feed read` ends its reading with a symbol.
     if (typeof error === 'symbol') return
     const text = `the handler of the feed ${this.feed} has failed at the entry ${id} of ${writer}, which the next read() passes again. To skip it, begin the handler with: if (entry.id === ${JSON.stringify(id)}) return`
+    logFailure(this.#scope.lyre, { code: 'entry-failed', subject: this.feed, text, error })
     usageWarningsOf(this.#scope.lyre).warn('entry-failed', text, isObject(error) ? error : {}, id)
   }
 

@@ -16,6 +16,7 @@ import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Membership } from '../security/membership.ts'
 import { CollectorFinder } from './collector-finder.ts'
 import { ExitLogger } from './exit-logger.ts'
+import { type Failure, FailureLogger } from './failure-logger.ts'
 import { HealthLogger, type Status } from './health-logger.ts'
 import { LogOutputs, type OutletsNode } from './log-outputs.ts'
 import { LogSaver } from './log-saver.ts'
@@ -87,7 +88,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   readonly #health: HealthLogger
   readonly #collectors: CollectorFinder
   /** Created when the process first has an exception, or exits. */
+  readonly #failures: FailureLogger
   #exit: ExitLogger | undefined
+  /** What a program behind `lyre pipe` has printed before it died. */
+  lastOutput = ''
   /** Created when the level is first above `off`. Undefined without `publish`. */
   #outlets: LogOutputs | undefined
   /** Slows down the lines that are piped into logStream(). Created with `#outlets`. */
@@ -105,6 +109,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#handlers = handlers
 
     this.#recorder = new Recorder(host, options, options.level)
+    this.#failures = new FailureLogger(this.#recorder)
     this.#peers = new PeerLogger(this.#recorder)
     this.#health = new HealthLogger(host, this.#recorder, () => handlers.status())
     this.#collectors = new CollectorFinder({
@@ -183,6 +188,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
    */
   finish(): (() => boolean) | undefined {
     this.#backpressure?.flush()
+    this.#failures.flush()
     if (this.#recorder.isWanted('info', 'stop')) this.#recorder.record('info', 'stop', {})
     const outlets = this.#outlets
     outlets?.finish()
@@ -221,7 +227,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     }
 
     this.#backpressure?.close()
-    if (this.#endpoint !== undefined) this.#exit.handleExit(end.code)
+    this.#failures.flush()
+    if (this.#endpoint !== undefined) this.#exit.handleExit(end.code, this.lastOutput)
 
     this.#hasExited = true
     this.#outlets.flush()
@@ -265,7 +272,13 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#peers.handleTrace(trace, now)
   }
 
+  handleFailure(failure: Failure): void {
+    this.#failures.handleFailure(failure, this.#host.clock.now())
+  }
+
   handleWarning({ code, text, causes }: WarningEvent): void {
+    // These have a record with their error already.
+    if (code === 'handler-failed' || code === 'round-failed') return
     if (!this.#recorder.isWanted('warning', 'warning')) return
     const fields = { code, causes: causes.map((cause) => cause.code) }
     this.#recorder.record('warning', 'warning', { text, fields })
@@ -285,6 +298,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#outlets?.handleTimeout(now)
     if (this.#endpoint !== undefined && now - this.#checkedAt >= CHECK_MS) {
       this.#checkedAt = now
+      this.#failures.handleTimeout(now)
       this.#collectors.announceAll()
       this.#outlets?.check()
     }

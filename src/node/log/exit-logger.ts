@@ -29,10 +29,11 @@ export class ExitLogger {
   }
 
   /** The process exits while the node runs. */
-  handleExit(code: number): void {
+  handleExit(code: number, lastOutput: string): void {
     // The exception has its record already.
     if (this.#hasCrashed && code !== 0) return
-    const text = `the process has ended with exit code ${code}, without stop()`
+    const ending = `the process has ended with exit code ${code}, without stop()`
+    const text = lastOutput === '' ? ending : `${ending}\n${lastOutput}`
     const details = { text, fields: { code } }
     if (code === 0 || isSignalCode(code)) this.#recorder.record('info', 'stop', details)
     else this.#recorder.record('error', 'crash', details)

@@ -4,6 +4,7 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { noteHandlerFailure } from '../../base/failure-observer.ts'
+import { logFailure } from '../log/log-failure.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
 import type { WarningCode } from './codes.ts'
@@ -110,7 +111,11 @@ export class Warnings {
    * interrupt the caller.
    */
   emit(code: WarningCode, text: string, options: WarningOptions = {}): void {
-    if ('error' in options) noteHandlerFailure({ error: options.error })
+    if ('error' in options) {
+      const { error, subject } = options
+      noteHandlerFailure({ error })
+      logFailure(this.#node, { code, subject, text, error })
+    }
     if (!this.#admit(code, options.topic ?? text, options)) return
     const error = 'error' in options ? { error: options.error } : undefined
     const peer = options.peerUuid === undefined ? undefined : { peerUuid: options.peerUuid }
