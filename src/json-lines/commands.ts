@@ -25,13 +25,14 @@ const PEER_COUNT: Field = (value) => {
   throw new UsageError('count has to be an integer from 0')
 }
 const KEY_OR_ALL: Field = (value, key) => (value === true ? '' : TEXT(value, key))
+const MESSAGE = { content: contentFromJson, value: ANY }
 
 /** The commands of runCommand(). */
 export const NODE_COMMANDS: Readonly<Record<string, Shape>> = {
   join: { needed: { join: TEXT } },
   leave: { needed: { leave: TEXT } },
-  shout: { needed: { shout: TEXT, content: contentFromJson } },
-  whisper: { needed: { whisper: TEXT, content: contentFromJson } },
+  shout: { needed: { shout: TEXT }, optional: MESSAGE },
+  whisper: { needed: { whisper: TEXT }, optional: MESSAGE },
   set: {
     needed: { set: TEXT },
     optional: { value: ANY, group: TEXT, keepMs: DURATION, ageMs: DURATION },
@@ -76,7 +77,6 @@ async function waitForPeers(
 
 function execute(lyre: Lyre, { type, fields }: Command): CommandReply {
   const object = fields[type] as string
-  const { content } = fields as { content: (string | Uint8Array)[] }
 
   switch (type) {
     case 'join':
@@ -86,9 +86,9 @@ function execute(lyre: Lyre, { type, fields }: Command): CommandReply {
       lyre.leave(object)
       return undefined
     case 'shout':
-      return { reply: type, group: object, count: lyre.shout(object, content) }
+      return { reply: type, group: object, count: lyre.shout(object, contentOf(type, fields)) }
     case 'whisper':
-      return whisper(lyre, object, content)
+      return whisper(lyre, object, contentOf(type, fields))
     case 'set':
       return void runSet(lyre, fields)
     case 'values':
@@ -100,6 +100,13 @@ function execute(lyre: Lyre, { type, fields }: Command): CommandReply {
     default:
       return 'stop'
   }
+}
+
+/** A value becomes one frame of JSON, as a typed group sends it. */
+function contentOf(type: string, { content, value }: JsonLine): (string | Uint8Array)[] {
+  if ((content === undefined) === (value === undefined))
+    throw new UsageError(`${type} needs content or value, and not both`)
+  return (content as (string | Uint8Array)[] | undefined) ?? [JSON.stringify(value)]
 }
 
 /** Executes the command `set` on a node, or on its typed values. */

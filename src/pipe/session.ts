@@ -14,6 +14,7 @@ import { MAP_COMMANDS, PipeMaps } from './maps.ts'
 import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'
 import { PROBLEM_COMMANDS, report } from './problem-reports.ts'
 import { QUERY_COMMANDS, Queries } from './queries.ts'
+import { FEED_COMMANDS, LOG_COMMANDS, log, PipeFeeds } from './records.ts'
 
 const { set: SET } = NODE_COMMANDS
 const COMMANDS = {
@@ -24,6 +25,8 @@ const COMMANDS = {
   ...SERVER_COMMANDS,
   ...PROBLEM_COMMANDS,
   ...MAP_COMMANDS,
+  ...LOG_COMMANDS,
+  ...FEED_COMMANDS,
 }
 const SPACE = 0x20
 /** Longer bad lines are cut in error messages. */
@@ -41,6 +44,7 @@ export class PipeSession {
   readonly #outgoing: OutgoingCalls
   readonly #incoming: IncomingCalls
   readonly #maps: PipeMaps
+  readonly #feeds: PipeFeeds
   readonly #queries: Queries
   #unwatch: (() => void) | undefined
 
@@ -53,6 +57,7 @@ export class PipeSession {
     this.#outgoing = new OutgoingCalls(lyre, output)
     this.#incoming = new IncomingCalls(lyre, output)
     this.#maps = new PipeMaps(lyre, output)
+    this.#feeds = new PipeFeeds(lyre, signal)
     this.#queries = new Queries(lyre, signal)
   }
 
@@ -120,6 +125,7 @@ export class PipeSession {
   #run(command: Command): CommandReply | Promise<CommandReply> {
     const { type, fields } = command
     if (Object.hasOwn(MAP_COMMANDS, type)) return this.#maps.run(command)
+    if (Object.hasOwn(FEED_COMMANDS, type)) return this.#feeds.run(command)
     if (type === 'services') this.#unwatch ??= this.#watchServers()
     if (Object.hasOwn(QUERY_COMMANDS, type)) return this.#queries.run(command)
 
@@ -136,6 +142,8 @@ export class PipeSession {
         return void this.#incoming.withdraw(fields[type] as string)
       case 'answer':
         return this.#incoming.answer(fields)
+      case 'log':
+        return void log(this.#lyre, fields)
       case 'report':
         return void report(this.#lyre, fields)
       case 'problems':

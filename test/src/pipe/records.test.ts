@@ -1,0 +1,56 @@
+/** A program behind `lyre pipe` logs, appends, and shouts to a typed group. */
+
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import t from 'tap'
+import * as z from 'zod'
+import { typedGroup } from '../../../src/index.ts'
+import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
+import { openFeed } from '../../../src/libraries/feeds/index.ts'
+import { PipeSession } from '../../../src/pipe/session.ts'
+import { wholeList } from '../../support/list-patterns.ts'
+import { startNodes } from '../../support/simulation.ts'
+
+async function start(t) {
+  const options = { name: 'pipe', state: 'pipe', log: { level: 'info' } }
+  const { simulation, nodes } = await startNodes(t, options, { name: 'ada', state: 'ada' })
+  const lines = []
+  const output = { replies: new MemoryLimit(1e6), write: (line) => lines.push(line) }
+  const session = new PipeSession(nodes[0], output, new AbortController().signal)
+  const send = async (command) => {
+    await simulation.run(500)
+    const outcome = session.handleLine(Buffer.from(JSON.stringify(command)))
+    if (outcome !== undefined) await simulation.runUntil(outcome)
+    await simulation.run(500)
+    return lines.splice(0)
+  }
+  return { simulation, ada: nodes[1], send }
+}
+
+t.test('a value reaches a typed group', async (t) => {
+  const { ada, send } = await start(t)
+  const heard = []
+  typedGroup(ada, 'BELL', z.object({ door: z.string() })).subscribe((ring) => heard.push(ring))
+  await send({ shout: 'BELL', value: { door: 'front' } })
+  t.same(heard, [{ door: 'front' }])
+  t.match(await send({ shout: 'BELL' }), wholeList([{ message: /content or value/ }]))
+})
+
+t.test('an entry reaches a reader', async (t) => {
+  const { simulation, ada, send } = await start(t)
+  const read = []
+  const feed = await simulation.runUntil(openFeed(ada, 'scans'))
+  void feed.read(({ id, value }) => read.push({ id, value }))
+  const [{ id }] = await send({ append: 'scans', value: { code: 7 } })
+  t.same(await send({ fetched: 'scans' }), [{ reply: 'fetched', feed: 'scans' }])
+  t.same(read, [{ id, value: { code: 7 } }])
+})
+
+t.test('a text is logged as it is', async (t) => {
+  const { send } = await start(t)
+  const records = []
+  const listen = ({ text }) => records.push(text)
+  subscribe('lyre:text', listen)
+  t.teardown(() => unsubscribe('lyre:text', listen))
+  await send({ log: '5%% of %s', level: 'warning', fields: { shelf: 3 } })
+  t.same(records, ['5%% of %s'])
+})
