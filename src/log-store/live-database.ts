@@ -191,7 +191,9 @@ export class LiveDatabase {
       const opened = this.#opened ?? this.#reopen()
       const { roomBytes, reserveBytes } = measureSpace(opened.path)
       if (roomBytes < 0)
-        throw new Error(`${formatSize(reserveBytes)} of its disk have to stay free, so make room there`)
+        throw new Error(
+          `${formatSize(reserveBytes)} of its disk have to stay free, so make room there`,
+        )
       this.#insert(opened, lines)
       this.#recent.add(this.#waiting.take(), this.#timers.now)
       this.#lock = 'none'

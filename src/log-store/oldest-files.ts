@@ -26,7 +26,11 @@ export function deleteOldest(folder: string, current: string, bytesMax: number):
  * @returns whether there was a file to delete.
  * @throws the errors of the disk.
  */
-export function deleteInExchange(folder: string, spared: readonly string[], bytes: number): boolean {
+export function deleteInExchange(
+  folder: string,
+  spared: readonly string[],
+  bytes: number,
+): boolean {
   const files = ownFilesIn(folder, spared)
   let freedBytes = 0
   for (const file of files) {

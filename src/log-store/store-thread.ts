@@ -75,7 +75,10 @@ class StoreThread implements QueuedStores {
     this.#context = context
   }
 
-  async open({ save, saveMax, rotateSize, rotateTime, sqlite }: StoreSettings, file: string): Promise<void> {
+  async open(
+    { save, saveMax, rotateSize, rotateTime, sqlite }: StoreSettings,
+    file: string,
+  ): Promise<void> {
     const { port1, port2: port } = this.#channel
     const storeSettings = { save, saveMax, rotateSize, rotateTime, sqlite }
     const workerData: StoreWorkerData = { storeSettings, port, doneCount: this.#doneCount }

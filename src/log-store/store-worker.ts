@@ -21,7 +21,12 @@ export type StoreNews =
   | { readonly type: 'done'; readonly isIncomplete: boolean }
   | { readonly type: 'keeps'; readonly keeps: boolean }
   | { readonly type: 'refused' | 'printError' | 'warn'; readonly text: string }
-  | { readonly type: 'report'; readonly code: string; readonly text: string; readonly subject: string }
+  | {
+      readonly type: 'report'
+      readonly code: string
+      readonly text: string
+      readonly subject: string
+    }
   | { readonly type: 'settle'; readonly subject: string }
 
 /** Opens the stores, and works until the task `close`. */

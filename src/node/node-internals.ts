@@ -37,5 +37,5 @@ export function setLastOutput(lyre: object, text: string): void {
 
 /** Whether the node would log a crash. */
 export function isLogging(lyre: object): boolean {
-  return requireInternals(lyre).driver.log.diagnostics().level !== 'off'
+  return requireInternals(lyre).driver.log.diagnostics().log.level !== 'off'
 }

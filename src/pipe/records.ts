@@ -3,7 +3,14 @@
 
 import { isRecord } from '../../protocol/base/plain-data.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel, type Lyre, UsageError } from '../index.ts'
-import { ANY, type Command, DURATION, type Field, NAME, TEXT } from '../json-lines/command-schemas.ts'
+import {
+  ANY,
+  type Command,
+  DURATION,
+  type Field,
+  NAME,
+  TEXT,
+} from '../json-lines/command-schemas.ts'
 import { type JsonLine, valueFromJson } from '../json-lines/event-lines.ts'
 import { failureToJson } from '../json-lines/maps.ts'
 import {

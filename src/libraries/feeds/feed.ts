@@ -34,7 +34,14 @@ import type { FeedContext, HandlerCalls } from './context.ts'
 import { DeliveryConfirmations } from './delivery-confirmations.ts'
 import { FetchConfirmations } from './fetch-confirmations.ts'
 import { MessageRouter } from './message-router.ts'
-import { type EntryId, entryOf, formatId, type ReadSettings, readSettingsOf, valueOfEntry } from './options.ts'
+import {
+  type EntryId,
+  entryOf,
+  formatId,
+  type ReadSettings,
+  readSettingsOf,
+  valueOfEntry,
+} from './options.ts'
 import { PositionFile } from './position-file.ts'
 import { ReadLoop } from './read-loop.ts'
 import type { SavedPeerStates } from './remembered-peers.ts'

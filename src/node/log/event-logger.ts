@@ -272,7 +272,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#peers.handleTrace(trace, now)
   }
 
-  handleFailure(failure: Failure): void {
+  handleThrown(failure: Failure): void {
     this.#failures.handleFailure(failure, this.#host.clock.now())
   }
 

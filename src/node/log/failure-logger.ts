@@ -70,7 +70,10 @@ export class FailureLogger {
     if (repeatCount === 0) return
     known.repeatCount = 0
     const fields = { code, repeatCount }
-    this.#recorder.record('error', 'warning', { text: `${repeatCount} more times: ${text}`, fields })
+    this.#recorder.record('error', 'warning', {
+      text: `${repeatCount} more times: ${text}`,
+      fields,
+    })
   }
 }
 

@@ -140,7 +140,8 @@ function needsConsole(values: readonly unknown[]): boolean {
 
   const rest = values.slice(formatIndex + 1)
   if (rest.every((value) => value === undefined)) return false
-  const places: string[] = format.match(CONSOLE_PLACE) ?? []
+  // In `50%off`, the percent sign is only text.
+  const places: string[] = format.replace(/%[joO](?=[a-z])/g, '').match(CONSOLE_PLACE) ?? []
   const takesData = (place: string, index: number): boolean =>
     'joO'.includes(place.charAt(1)) || (place === '%s' && becomesFields(rest[index]))
   return places.includes('%%') || places.slice(0, rest.length).some(takesData)

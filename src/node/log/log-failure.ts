@@ -5,5 +5,5 @@ import type { Failure } from './failure-logger.ts'
 
 /** The rate limit of warnings does not apply, so the collector gets each new error. */
 export function logFailure(lyre: object, failure: Failure): void {
-  internalsOf(lyre)?.driver.log.handleFailure(failure)
+  internalsOf(lyre)?.driver.log.handleThrown(failure)
 }

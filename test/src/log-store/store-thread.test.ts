@@ -9,14 +9,15 @@ import { newFolder } from '../../support/folders.ts'
 import { recordLine } from '../../support/log-lines.ts'
 
 const MAIN = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.url))
-const open = (t, save) => openStores({ save }, { keeps: true }, { printError: t.fail, warn: t.fail }, MAIN)
+const open = (t, save) =>
+  openStores({ save }, { keeps: true }, { printError: t.fail, warn: t.fail }, MAIN)
 
 t.test('add() returns before the write, and keep() resolves after it', async (t) => {
   const save = newFolder(t)
   const stores = await open(t, save)
   t.teardown(() => stores.close())
   let isWritten = false
-  stores.add([recordLine({ sequence: 1 })], () => {
+  stores.add([recordLine(1)], () => {
     isWritten = true
   })
   t.equal(isWritten, false)

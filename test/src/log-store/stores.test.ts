@@ -236,25 +236,32 @@ t.test('a moved database that is still read at the end is reported', NEEDS_SQLIT
   t.same([textsIn(sqlite), stores.isIncomplete], ['1,2,3', true])
 })
 
-t.test('near the reserve of the disk, files replace old ones, and SQLite stops', NEEDS_SQLITE, async (t) => {
-  const { statfsSync } = fs
-  t.teardown(() => {
-    fs.statfsSync = statfsSync
+t.test(
+  'near the reserve of the disk, files replace old ones, and SQLite stops',
+  NEEDS_SQLITE,
+  async (t) => {
+    const { statfsSync } = fs
+    t.teardown(() => {
+      fs.statfsSync = statfsSync
+      syncBuiltinESMExports()
+    })
+    fs.statfsSync = () => ({ bsize: 4_096, blocks: 1_000, bavail: 200 })
     syncBuiltinESMExports()
-  })
-  fs.statfsSync = () => ({ bsize: 4_096, blocks: 1_000, bavail: 200 })
-  syncBuiltinESMExports()
 
-  const folder = newFolder(t)
-  const said = []
-  const say = (text) => said.push(text)
-  const context = { network: new Simulation({ seed: 1 }), printError: say, warn: say }
-  const settings = { save: join(folder, 'logs'), sqlite: join(folder, 'logs.db'), rotateSize: 1 }
-  const stores = new Stores(settings, { keeps: true }, context)
-  for (const sequence of [1, 2, 3, 4, 5]) stores.add([recordLine({ sequence })])
-  stores.close()
+    const folder = newFolder(t)
+    const said = []
+    const say = (text) => said.push(text)
+    const context = { network: new Simulation({ seed: 1 }), printError: say, warn: say }
+    const settings = { save: join(folder, 'logs'), sqlite: join(folder, 'logs.db'), rotateSize: 1 }
+    const stores = new Stores(settings, { keeps: true }, context)
+    for (const sequence of [1, 2, 3, 4, 5]) stores.add([recordLine(sequence)])
+    stores.close()
 
-  const names = fs.readdirSync(settings.save).filter((name) => name.endsWith('.ndjson'))
-  t.same(names.map((name) => Number.parseInt(name, 10)), [4, 5])
-  t.match(said, wholeList([/logs\.db: .* stay free/, /replaces the oldest/, /5 of 5 lines/]))
-})
+    const names = fs.readdirSync(settings.save).filter((name) => name.endsWith('.ndjson'))
+    t.same(
+      names.map((name) => Number.parseInt(name, 10)),
+      [4, 5],
+    )
+    t.match(said, wholeList([/logs\.db: .* stay free/, /replaces the oldest/, /5 of 5 lines/]))
+  },
+)

@@ -1,17 +1,18 @@
 /** A program behind `lyre pipe` logs, appends, and shouts to a typed group. */
 
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import t from 'tap'
 import * as z from 'zod'
 import { typedGroup } from '../../../src/index.ts'
 import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
+import { readLogArguments } from '../../../src/node/log/log-arguments.ts'
+import { log } from '../../../src/pipe/records.ts'
 import { PipeSession } from '../../../src/pipe/session.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 async function start(t) {
-  const options = { name: 'pipe', state: 'pipe', log: { level: 'info' } }
+  const options = { name: 'pipe', state: 'pipe' }
   const { simulation, nodes } = await startNodes(t, options, { name: 'ada', state: 'ada' })
   const lines = []
   const output = { replies: new MemoryLimit(1e6), write: (line) => lines.push(line) }
@@ -29,7 +30,7 @@ async function start(t) {
 t.test('a value reaches a typed group', async (t) => {
   const { ada, send } = await start(t)
   const heard = []
-  typedGroup(ada, 'BELL', z.object({ door: z.string() })).subscribe((ring) => heard.push(ring))
+  typedGroup(ada, 'BELL', z.object({ door: z.string() })).subscribe(({ value }) => heard.push(value))
   await send({ shout: 'BELL', value: { door: 'front' } })
   t.same(heard, [{ door: 'front' }])
   t.match(await send({ shout: 'BELL' }), wholeList([{ message: /content or value/ }]))
@@ -45,12 +46,9 @@ t.test('an entry reaches a reader', async (t) => {
   t.same(read, [{ id, value: { code: 7 } }])
 })
 
-t.test('a text is logged as it is', async (t) => {
-  const { send } = await start(t)
+t.test('a text is logged as it is, with its level and its fields', async (t) => {
   const records = []
-  const listen = ({ text }) => records.push(text)
-  subscribe('lyre:text', listen)
-  t.teardown(() => unsubscribe('lyre:text', listen))
-  await send({ log: '5%% of %s', level: 'warning', fields: { shelf: 3 } })
-  t.same(records, ['5%% of %s'])
+  const lyre = { log: (level, ...values) => records.push(readLogArguments(level, values)) }
+  log(lyre, { log: '5%% of %s', level: 'warning', fields: { shelf: 3 } })
+  t.same(records, [{ level: 'warning', text: '5%% of %s', fields: { shelf: 3 } }])
 })
