@@ -65,6 +65,8 @@ import type {
  * default `lingerMs` for the disk.
  */
 const LINGER_MS = 500
+/** Each append that waits for the disk takes about 1 KiB of the heap. */
+const WAITING_APPENDS_MAX = 100_000
 const WAIT_OPTIONS = { signal: true, timeoutMs: true }
 
 /** What openFeed() has read from the disk. */
@@ -93,6 +95,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   #readLoop: ReadLoop | undefined
   /** Appends settle in order, so waiting for the last one waits for all. */
   #lastAppend: Promise<unknown> = Promise.resolve()
+  /** The appends of one burst share their refusal, because an error for each would fill the heap. */
+  #overflow: Promise<never> | undefined
   #firstAppendSite: CallSite | undefined
   #isStopping = false
   #isStoppedByHandler = false
@@ -192,8 +196,14 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   /** It is not async, because an import would keep a suspended call in memory for each row. */
   #append(value: unknown, options: AppendOptions): Promise<string> {
     this.#checkOpen()
-    const entry = this.#entryOf(value, options)
     const { scope, accessControl, store } = this.#context
+    if (store.waitingCount >= WAITING_APPENDS_MAX) {
+      const text = `${WAITING_APPENDS_MAX} entries of the feed ${this.name} wait for the disk, so this one is not stored: await your appends in smaller groups`
+      this.#overflow ??= Promise.reject(new UsageError(text))
+      return this.#overflow
+    }
+    this.#overflow = undefined
+    const entry = this.#entryOf(value, options)
 
     // Only report a missing right, and store the entry anyway, so that a missing rule loses no
     // data.

@@ -124,6 +124,10 @@ class FileStore implements Store {
     return this.#now()
   }
 
+  get waitingCount(): number {
+    return this.#writeBatcher.waitingCount
+  }
+
   get isPinned(): boolean {
     return this.#logSet.isPinned
   }

@@ -126,6 +126,8 @@ export interface Store {
   readonly bytesMax: number
   /** The folder's monotonic clock, which continues across restarts. See `Stamp`. */
   readonly time: number
+  /** How many own entries wait for their write. */
+  readonly waitingCount: number
   /** The present moment. */
   readonly stamp: Stamp
   /** Whether the oldest own entries have to stay, because they are unread. */

@@ -58,6 +58,10 @@ export class WriteBatcher {
     return this.#entries.length === 0 && this.#copies.size === 0
   }
 
+  get waitingCount(): number {
+    return this.#entries.length
+  }
+
   append(entry: Entry): Promise<Id> {
     this.#entries.push(entry)
     return new Promise((resolve, reject) => this.#appenders.push({ resolve, reject }))

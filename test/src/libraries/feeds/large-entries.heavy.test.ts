@@ -28,3 +28,13 @@ for (const memory of [false, true]) {
     }
   })
 }
+
+t.test('appends beyond 100,000 at once are refused, and later ones are stored', async (t) => {
+  const farm = new Farm()
+  const { feed, append } = await farm.open('importer')
+  const appends = Array.from({ length: 100_001 }, (_, row) => feed.append(row))
+  await t.rejects(appends.pop(), { name: 'UsageError', message: /smaller groups/ })
+  await farm.until(Promise.all(appends))
+  await append('later')
+  t.equal(feed.status().entries, 100_001)
+})
