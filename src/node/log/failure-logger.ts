@@ -1,21 +1,13 @@
 // Logs what handlers and rounds throw. Repeats of an error are counted, so that a loop which fails
 // each time does not push other records out of the log.
 
+import type { Failure } from '../reporting/log-failure.ts'
 import { messageOf } from './log-arguments.ts'
 import type { Recorder } from './recorder.ts'
 
 /** How often the repeats of an error are logged as a count. */
 const COUNT_MS = 60_000
 const KNOWN_MAX = 256
-
-/** An error of the program that Lyre has caught. */
-export interface Failure {
-  readonly code: string
-  /** The method or the loop. */
-  readonly subject: string | undefined
-  readonly text: string
-  readonly error: unknown
-}
 
 interface Known extends Pick<Failure, 'code' | 'text'> {
   repeatCount: number

@@ -1,7 +1,15 @@
 // Lets the parts of a node and the libraries log an error of the program.
 
 import { internalsOf } from '../../base/internals.ts'
-import type { Failure } from './failure-logger.ts'
+
+/** An error of the program that Lyre has caught. */
+export interface Failure {
+  readonly code: string
+  /** The method or the loop. */
+  readonly subject: string | undefined
+  readonly text: string
+  readonly error: unknown
+}
 
 /** The rate limit of warnings does not apply, so the collector gets each new error. */
 export function logFailure(lyre: object, failure: Failure): void {
