@@ -92,9 +92,9 @@ export type {
   Unsent,
 } from '../node/lifecycle/stop-participant.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'
-export { logFailure } from '../node/reporting/log-failure.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
+export { logFailure } from '../node/reporting/log-failure.ts'
 export type { WarningEvent } from '../node/reporting/warning-event.ts'
 export type { WarningCode, WarningOptions } from '../node/reporting/warnings.ts'
 export { beginsAsPrivateKey } from '../node/security/private-keys.ts'

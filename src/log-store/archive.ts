@@ -171,7 +171,9 @@ export class LogArchive {
     else if (this.#file.path !== path) this.#keepReserve(path, bytes)
   }
 
-  /** Each finished file pays for one old file, so neither restarts nor other programs delete more. */
+  /**
+   * Each finished file pays for one old file, so neither restarts nor other programs delete more.
+   */
   #keepReserve(finished: string, bytes: number): void {
     if (this.#rotation.folderBytesMax !== undefined) return
     const { roomBytes, reserveBytes } = measureSpace(this.#folder)

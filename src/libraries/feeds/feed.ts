@@ -95,7 +95,9 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   #readLoop: ReadLoop | undefined
   /** Appends settle in order, so waiting for the last one waits for all. */
   #lastAppend: Promise<unknown> = Promise.resolve()
-  /** The appends of one burst share their refusal, because an error for each would fill the heap. */
+  /**
+   * The appends of one burst share their refusal, because an error for each would fill the heap.
+   */
   #overflow: Promise<never> | undefined
   #firstAppendSite: CallSite | undefined
   #isStopping = false

@@ -30,7 +30,9 @@ async function start(t) {
 t.test('a value reaches a typed group', async (t) => {
   const { ada, send } = await start(t)
   const heard = []
-  typedGroup(ada, 'BELL', z.object({ door: z.string() })).subscribe(({ value }) => heard.push(value))
+  typedGroup(ada, 'BELL', z.object({ door: z.string() })).subscribe(({ value }) =>
+    heard.push(value),
+  )
   await send({ shout: 'BELL', value: { door: 'front' } })
   t.same(heard, [{ door: 'front' }])
   t.match(await send({ shout: 'BELL' }), wholeList([{ message: /content or value/ }]))
