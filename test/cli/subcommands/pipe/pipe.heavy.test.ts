@@ -100,7 +100,7 @@ t.test('a bad line is answered by an error that quotes it', async (t) => {
     ['{}', /no such command; the commands are join, leave, shout/],
     ['{"joyn":"A"}', /no such command/],
     ['{"join":"A","leave":"B"}', /the keys of this command are join$/],
-    ['{"shout":"A"}', /the keys of this command are shout and content/],
+    ['{"shout":"A"}', /shout needs content or value/],
     ['{"join":7}', /the value of "join" has to be a string/],
     ['{"join":""}', /a group is a string of 1 to 255 bytes/],
     ['{"waitForPeers":9,"group":{"toString":1}}', /the value of "group" has to be a string/],
