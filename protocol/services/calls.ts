@@ -206,6 +206,16 @@ export function decodeCallValue(content: Frames): unknown {
   return readValue(new Reader(content[0] ?? new Uint8Array(), 'calls.md 5.4'), content)
 }
 
+/**
+ * What a peer would get, with bytes of its own.
+ * @throws as encodeCallValue() does.
+ */
+export function copyCallValue(value: unknown): unknown {
+  const { text, frames } = encodeCallValue(value)
+  const copies = frames.map((frame) => new Uint8Array(frame))
+  return decodeCallValue([utf8(text), ...copies])
+}
+
 function encodeValueOf(message: CallMessage): EncodedValue | undefined {
   switch (message.type) {
     case 'call':

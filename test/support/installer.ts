@@ -106,7 +106,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
         simulation.disk(ada).writeFile(`${folder}/app/${name}`, text as string)
       }
       const former = share
-      share = await run(publish(ada, 'G', [`${folder}/app`]))
+      share = await run(publish(ada, 'G', [`${folder}/app`], { allowSecrets: true }))
       former?.close()
       await run(() => seen.has(share.id))
       const { key, version } = internalsOfOffer(seen.get(share.id))

@@ -4,6 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
+import { copyCallValue } from '../../../protocol/services/calls.ts'
 import { beginAttempt, type CallSite, Scope } from '../kit.ts'
 import { Call } from './call.ts'
 import type { Hub } from './call-hub.ts'
@@ -21,7 +22,7 @@ export class CallToAll implements OpenCallToAll {
   readonly answer: Replies
   readonly #hub: Hub
   readonly #target: CallTarget
-  readonly #args: readonly unknown[]
+  #args: readonly unknown[]
   readonly #site: CallSite
   readonly #calls = new Set<Call>()
   readonly #called = new Map<Uuid, { readonly name: string; readonly call: Call }>()
@@ -106,6 +107,7 @@ export class CallToAll implements OpenCallToAll {
     })
     scope.on(lyre, 'stop', () => this.#failUnlessCalled('stop'))
     this.#callAndSync(timeoutMs)
+    this.#args = copyOf(this.#args)
   }
 
   /**
@@ -227,5 +229,15 @@ export class CallToAll implements OpenCallToAll {
     this.#hub.lastCalls.toAll.delete(this)
     this.#search?.close()
     for (const call of this.#calls) call.cancel()
+  }
+}
+
+/** A server that is found later gets the arguments as they were at the call. */
+function copyOf(args: readonly unknown[]): readonly unknown[] {
+  try {
+    return copyCallValue(args) as readonly unknown[]
+  } catch {
+    // The call to each server reports what cannot be sent.
+    return args
   }
 }

@@ -45,3 +45,14 @@ t.test('with zeroCopy, a large message is read from the buffer of the program', 
   const received = await lastBytesOf(t, SENDERS.whisper, { size: 300_000, zeroCopy: true })
   t.strictSame(received, [3, 3, 3, 6, 6, 6])
 })
+
+t.test('a server that all() finds later gets the bytes of the call', async (t) => {
+  const { simulation, nodes } = await startNodes(t, {}, { name: 'bob' })
+  const received = []
+  const block = Buffer.alloc(5_000, 1)
+  void all(nodes[0], store).put(block)[Symbol.asyncIterator]().next()
+  block.fill(2)
+  serve(nodes[1], store, { put: (bytes) => void received.push(bytes[0]) })
+  await simulation.run(5_000)
+  t.strictSame(received, [1])
+})
