@@ -154,7 +154,8 @@ export class FeedArchive {
 
   async #write(entries: readonly ArchivedEntry[], savedAt: number): Promise<void> {
     const bytesMax = this.#bytesMax
-    const [valid, invalid] = [this.#valid, this.#invalid]
+    const valid = this.#valid
+    const invalid = this.#invalid
     const usedBefore = new Map([valid, invalid].map((series) => [series, series.files.used]))
     for (const files of this.#allFiles) await files.rescue()
     await this.#gaps.append(this.#gapLines.splice(0), bytesMax * GAPS_SHARE, this.#fileBytesMax / 4)

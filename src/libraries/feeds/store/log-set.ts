@@ -156,7 +156,7 @@ export class LogSet {
     onChange(log.id)
   }
 
-  /** Like trim(), but it leaves the unread entries that are spared (storage.md 7.5). */
+  /** Like trim(), but it leaves the unread entries that are spared (storage.md, section 7). */
   async #makeRoom(bytesMax: number, spared: Log | undefined): Promise<void> {
     if (!this.sparesUnread) return await this.trim(bytesMax, spared)
     for (const log of this.#charge > bytesMax ? this.#shrinkable() : []) {
@@ -166,7 +166,7 @@ export class LogSet {
     await this.trim(Number.POSITIVE_INFINITY, spared)
   }
 
-  /** Deletes one old segment for a new one, if the disk is nearly full (storage.md 7.6). */
+  /** Deletes one old segment for a new one, if the disk is nearly full (storage.md, section 7). */
   async #keepReserve(): Promise<void> {
     if (!this.sparesUnread || (this.#roomBytes ?? 0) > 0 || this.#charge <= this.bytesMax) return
     const log = this.#shrinkable().find((one) => !this.#isPinned(one))

@@ -133,7 +133,7 @@ export interface Store {
   /** Whether the oldest own entries have to stay, because they are unread. */
   readonly isPinned: boolean
   readonly limits: { readonly keepsUnread: boolean; readonly keepMs: number }
-  /** Whether unread entries stay beyond the default limit (storage.md 7.5). */
+  /** Whether unread entries stay beyond the default limit (storage.md, section 7). */
   readonly sparesUnread: boolean
   /** The logs that are near a limit, with only the entries that it would delete next. */
   endangered(): LogSummary[]

@@ -54,7 +54,7 @@ t.test('a reader that begins now neither sets aside nor confirms', async (t) => 
   t.same([isFetched, await readAgain(farm)], [false, []])
 })
 
-t.test('a command waits until it is released (storage.md 12.2)', async (t) => {
+t.test('a command waits until it is released', async (t) => {
   const { farm } = await refuse(['open', 'shut'].map((value) => [value, { to: 'robot' }]))
   t.same(await readAgain(farm), [])
   const { feed, stop } = await farm.open('robot')

@@ -6,7 +6,7 @@ import { Machine } from './machine.ts'
 const MIB = 2 ** 20
 const photos = (count) => Array(count).fill('x'.repeat(250_000))
 
-t.test('unread entries stay until the disk is nearly full (storage.md 7.5, 7.6)', async (t) => {
+t.test('unread entries stay until the disk is nearly full (storage.md, section 7)', async (t) => {
   const machine = new Machine()
   const space = { freeBytes: 3_000 * MIB, totalBytes: 8_000 * MIB }
   machine.spaceOf = async () => space
