@@ -148,7 +148,11 @@ function membersOf(path: string, name: string): string[] {
     (node): node is ts.ClassDeclaration | ts.InterfaceDeclaration =>
       (ts.isClassDeclaration(node) || ts.isInterfaceDeclaration(node)) && node.name?.text === name,
   )
-  const names = (found?.members ?? []).flatMap(({ name }) => (name === undefined ? [] : [name]))
+  // The published types lack internal members.
+  const members = found?.members.filter(
+    (member) => !member.getFullText(source).includes('@internal'),
+  )
+  const names = (members ?? []).flatMap(({ name }) => (name === undefined ? [] : [name]))
   return names.filter(ts.isIdentifier).map(({ text }) => text)
 }
 

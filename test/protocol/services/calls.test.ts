@@ -443,6 +443,19 @@ t.test('a caller keeps large calls back while its room is full (calls.md 2.6)', 
   t.same(ada.take(), ['call 4 to bob'])
 })
 
+t.test('a call goes to the server that has its method (calls.md 2.9)', async (t) => {
+  const ada = new TestCaller(BOB, EVE)
+  for (const [uuid, method] of [
+    [BOB, 'get'],
+    [EVE, 'set'],
+  ]) {
+    const services = new Map([['lamp', { name: 'lamp', methods: [method] }]])
+    ada.catalogs.set(uuid, { roomBytes: 9_000, services })
+  }
+  for (let count = 0; count < 2; count++) ada.call(REQUEST)
+  t.same(ada.take(), ['call 1 to eve', 'call 2 to eve'])
+})
+
 t.test('a first burst waits for servers that may announce themselves (calls.md 2.7)', async (t) => {
   const ada = new TestCaller(BOB)
   ada.awaitsServers = true

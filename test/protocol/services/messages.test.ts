@@ -5,9 +5,11 @@ import fc from 'fast-check'
 import t from 'tap'
 import {
   type CallMessage,
+  copyCallValue,
   decodeCallMessage,
   encodeCallMessage,
   measureCallMessage,
+  THROWN_BYTES_MAX,
 } from '../../../protocol/services/calls.ts'
 import { holds } from '../../support/holds.ts'
 
@@ -163,4 +165,18 @@ t.test('a toJSON() may encode another message meanwhile', async (t) => {
   const toJSON = () => encodeCallMessage({ type: 'cancel', id: 2 }).length
   const content = encodeCallMessage({ type: 'value', id: 1, value: { toJSON } })
   t.same(decodeCallMessage(content), { type: 'value', id: 1, value: 1 })
+})
+
+t.test('an error carries what was thrown, unless that is too large (calls.md 5.5)', async (t) => {
+  const error = { type: 'error', id: 1, running: 0, code: 'failed', text: 'stuck' }
+  const thrownAfter = (thrown) => decodeCallMessage(encodeCallMessage({ ...error, thrown })).thrown
+  t.equal(thrownAfter('{"code":"EIO"}'), '{"code":"EIO"}')
+  t.equal(thrownAfter(JSON.stringify('x'.repeat(THROWN_BYTES_MAX))), undefined)
+})
+
+t.test('a copy of a value has bytes of its own', async (t) => {
+  const picture = Uint8Array.of(1, 2)
+  const copy = copyCallValue({ picture })
+  picture.fill(0)
+  t.strictSame(copy, { picture: Uint8Array.of(1, 2) })
 })
