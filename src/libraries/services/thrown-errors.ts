@@ -21,7 +21,9 @@ const DEPTH_MAX = 16
 /** About what a value takes in addition to its text. */
 const VALUE_BYTES = 16
 /** A line of a stack in a text, as V8 writes it. */
-const STACK_LINE = /\n {4}at .*/g
+const STACK_LINE = /\n {4}at .*(?::\d+:\d+|\((?:<anonymous>|native|index \d+)\)).*/g
+/** The fields that errors may have without listing them, such as the `issues` of a validator. */
+const UNLISTED_KEYS = ['name', 'message', 'code', 'cause', 'errors', 'issues']
 const LEFT_OUT = Symbol('left out')
 const credentials = /* @__PURE__ */ new Credentials()
 
@@ -96,7 +98,7 @@ class Cleaner {
 
   #cleanError(error: Error): Error {
     const copy = new Error('')
-    const keys = new Set(['name', 'message', 'code', 'cause', 'errors', ...Object.keys(error)])
+    const keys = new Set([...UNLISTED_KEYS, ...Object.keys(error)])
     const present = [...keys].filter((key) => key in error)
     return this.#copyFields(error, present, copy)
   }

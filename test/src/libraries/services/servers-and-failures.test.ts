@@ -111,6 +111,20 @@ t.test('stacks, credentials, and fields that cannot be sent stay behind', async 
   )
 })
 
+t.test('the error of a validator keeps its issues', async (t) => {
+  const thrown = Object.defineProperty(new Error('invalid'), 'issues', { value: [{ path: ['a'] }] })
+  const { cause } = await thrownAs(t, thrown)
+  t.strictSame(cause.issues, [{ path: ['a'] }])
+})
+
+t.test('a message loses the lines of a stack, but no other indented line', async (t) => {
+  const text = 'a password needs\n    at least one digit'
+  const frames = ['f (/app/a.js:1:2)', 'file:///app/a.js:3:4', 'new Promise (<anonymous>)']
+  const stack = [...frames, 'async Promise.all (index 0)'].map((frame) => `\n    at ${frame}`)
+  const { reason } = await thrownAs(t, new Error(text + stack.join('')))
+  t.equal(reason, text)
+})
+
 t.test('a thrown object is readable', async (t) => {
   const thrown = { status: 422, invalid: ['seconds'] }
   const { reason, cause } = await thrownAs(t, thrown)
