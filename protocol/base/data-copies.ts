@@ -12,15 +12,18 @@ import {
   tagOf,
 } from './plain-data.ts'
 
+/** The result of an edit that leaves its field out of the copy. */
+export const OMITTED = Symbol('omitted')
+
 /**
  * Copies arrays, plain objects, maps and sets, and applies each custom toJSON(). Everything else is
  * shared with the original, also what cannot be sent.
- * @param isLeftOut gets each field of the original.
+ * @param edit gets each field of the original, and returns what to copy in its place.
  * @throws TypeError if the data refers to itself.
  */
 export function copyData(
   data: unknown,
-  isLeftOut?: (holder: object, key: string) => boolean,
+  edit?: (holder: object, key: string, field: unknown) => unknown,
 ): unknown {
   const path: (string | number)[] = []
 
@@ -44,9 +47,10 @@ export function copyData(
   const copyFields = (fields: Readonly<Record<string, unknown>>): unknown => {
     const copied: Record<string, unknown> = {}
     for (const key of Object.keys(fields)) {
-      if (isLeftOut?.(fields, key)) continue
-      if (key === '__proto__') defineField(copied, key, copyAt(key, fields[key]))
-      else copied[key] = copyAt(key, fields[key])
+      const field = edit ? edit(fields, key, fields[key]) : fields[key]
+      if (field === OMITTED) continue
+      if (key === '__proto__') defineField(copied, key, copyAt(key, field))
+      else copied[key] = copyAt(key, field)
     }
     return copied
   }

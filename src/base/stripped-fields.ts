@@ -1,8 +1,9 @@
 // Removes the fields that a validator strips, so that they never leave the process. The validator's
 // output cannot be sent instead, because the receiver validates too, and would transform it twice.
-// Standard Schema does not say what it strips, so the search tries the data without each field.
+// Standard Schema does not say what it strips, so the search tries the data without each field,
+// and with a foreign value in it, which only a validator that ignores the field lets pass.
 
-import { copyData, hasPlainFields, isCollection } from '../../protocol/base/data-copies.ts'
+import { copyData, hasPlainFields, isCollection, OMITTED } from '../../protocol/base/data-copies.ts'
 import { isObject, type Path, tagOf } from '../../protocol/base/plain-data.ts'
 import { isSameOutput } from './same-output.ts'
 import { isPromise } from './standard-schema.ts'
@@ -19,6 +20,15 @@ export interface Stripped {
 
 /** Says that a field has to stay, even if the validator strips it. */
 export type IsKept = (path: Path, value: unknown) => boolean
+
+export interface StripOptions {
+  readonly isKept?: IsKept | undefined
+  /**
+   * Whether the validator decides what others may see, as that of a result does. Then a field that
+   * it declares goes too, if the output is exactly the same without it.
+   */
+  readonly isFilter?: boolean
+}
 
 /** A field that the validator's output does not show. */
 interface Suspect {
@@ -37,18 +47,20 @@ type Search<Result> = Generator<unknown, Result, unknown>
  */
 const KINDS_MAX = 128
 const TRIED_VALUES_MAX = 20_000
+/** JSON data that is no usual type of a field, and that no number or date can be made of. */
+const FOREIGN_VALUE = [[], []]
 
 /**
- * Validates data, and removes the fields that provably have no effect on the output.
+ * Validates data, and removes the fields that the validator provably ignores.
  * @param validate returns the output, or throws. If it returns a promise, so does this function.
  * @throws what `validate` throws for the data as it was given; TypeError if it refers to itself.
  */
 export function withoutStripped(
   given: unknown,
   validate: (value: unknown) => unknown,
-  isKept?: IsKept,
+  options: StripOptions = {},
 ): Stripped | PromiseLike<Stripped> {
-  const search = strip(copyData(given), isKept)
+  const search = strip(copyData(given), options)
 
   const run = (first: IteratorResult<unknown, Stripped>): Stripped | PromiseLike<Stripped> => {
     let step = first
@@ -75,17 +87,33 @@ export function withoutStripped(
 }
 
 /** The validator gets only copies, because some delete fields in place, or fill in defaults. */
-function* strip(value: unknown, isKept: IsKept | undefined): Search<Stripped> {
+function* strip(value: unknown, { isKept, isFilter }: StripOptions): Search<Stripped> {
   const output = yield copyData(value)
   const { suspects, size } = findSuspects(value, output, isKept)
   const removed: Suspect[][] = []
   const result = (): Stripped => {
     const isChanged = removed.length > 0
-    return { sent: isChanged ? without(value, removed.flat()) : value, output, isChanged }
+    return { sent: isChanged ? replaced(value, removed.flat(), OMITTED) : value, output, isChanged }
+  }
+
+  const isOutput = (other: unknown): boolean => isSameOutput(output, output, other)
+
+  function* areNeedless(fields: Suspect[]): Search<boolean> {
+    try {
+      const without = yield replaced(value, fields.concat(...removed), OMITTED)
+      if (isFilter && isOutput(without)) return true
+      const others = [without, yield replaced(value, fields, FOREIGN_VALUE)]
+      if (others.every(isOutput)) return true
+      // This comes after the trials, so that a default from the clock has changed here too.
+      const again = yield copyData(value)
+      return others.every((other) => isSameOutput(output, again, other))
+    } catch {
+      return false
+    }
   }
 
   function* tryRemoving(fields: Suspect[]): Search<boolean> {
-    const isNeedless = yield* keepsOutput(value, output, without(value, fields.concat(...removed)))
+    const isNeedless = yield* areNeedless(fields)
     if (isNeedless) removed.push(fields)
     return isNeedless
   }
@@ -104,26 +132,14 @@ function* strip(value: unknown, isKept: IsKept | undefined): Search<Stripped> {
   return result()
 }
 
-/** Whether `reduced` gives the same output as `value`. */
-function* keepsOutput(value: unknown, output: unknown, reduced: unknown): Search<boolean> {
-  try {
-    const other = yield reduced
-    if (isSameOutput(output, output, other)) return true
-    // This comes after the trial, so that a default from the clock has changed here too.
-    const again = yield copyData(value)
-    return isSameOutput(output, again, other)
-  } catch {
-    return false
-  }
-}
-
 /** @returns also the number of values in the data. */
 function findSuspects(
   data: unknown,
   output: unknown,
   isKept: IsKept | undefined,
 ): { suspects: Suspect[]; size: number } {
-  const suspects: Suspect[] = []
+  const differing: Suspect[] = []
+  const missingKinds = new Set<string>()
   const path: (string | number)[] = []
   let size = 0
 
@@ -142,15 +158,19 @@ function findSuspects(
     } else if (hasPlainFields(value)) {
       for (const [key, field] of Object.entries(value)) {
         const shownField = fieldOf(shown, key)
-        if (!isShownAs(field, shownField) && !isKept?.([...path, key], field))
-          suspects.push({ holder: value, key, kind: `${path.length} ${key}` })
+        if (!isShownAs(field, shownField) && !isKept?.([...path, key], field)) {
+          const kind = `${path.length} ${key}`
+          differing.push({ holder: value, key, kind })
+          if (shownField === MISSING) missingKinds.add(kind)
+        }
         visitAt(key, field, shownField)
       }
     }
   }
 
   visit(data, output)
-  return { suspects, size }
+  // If the output has a field in all its places, the validator has only converted it.
+  return { suspects: differing.filter(({ kind }) => missingKinds.has(kind)), size }
 }
 
 const MISSING = Symbol('missing')
@@ -179,8 +199,8 @@ function byKind(suspects: readonly Suspect[]): Suspect[][] {
   return [...kinds.values()].sort((one, other) => other.length - one.length)
 }
 
-function without(value: unknown, fields: readonly Suspect[]): unknown {
+function replaced(value: unknown, fields: readonly Suspect[], replacement: unknown): unknown {
   const keys = new Map<object, Set<string>>()
   for (const { holder, key } of fields) keys.set(holder, (keys.get(holder) ?? new Set()).add(key))
-  return copyData(value, (holder, key) => keys.get(holder)?.has(key) === true)
+  return copyData(value, (holder, key, field) => (keys.get(holder)?.has(key) ? replacement : field))
 }

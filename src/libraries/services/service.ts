@@ -143,7 +143,8 @@ export function strip(
   // A primitive has no fields, and its receiver validates it.
   if (schema === undefined || !isObject(value))
     return { sent: value, output: value, isChanged: false }
-  return withoutStripped(value, (tried) => validate(schema, tried, code))
+  const isFilter = code === 'result'
+  return withoutStripped(value, (tried) => validate(schema, tried, code), { isFilter })
 }
 
 /**

@@ -28,7 +28,7 @@ class Secretive {
 }
 
 let ticks = 0
-const readings = [0, 1, 1]
+const readings = [0, 1, 1, 1]
 for (const [name, schema, given, sent = given] of [
   [
     'a field goes from one member of a union',
@@ -73,6 +73,23 @@ for (const [name, schema, given, sent = given] of [
     ADA,
     { name: 'Ada' },
   ],
+  [
+    'a field stays if the validator combines it with something that varies',
+    z.object({ ms: z.number().default(0) }).transform(({ ms }) => ({ until: ticks++ + ms })),
+    { ms: 500, pin: 1 },
+    { ms: 500 },
+  ],
+  [
+    'a renamed field stays if it equals its default',
+    z.object({ unit: z.string().default('l') }).transform(({ unit }) => ({ in: unit })),
+    { unit: 'l', pin: 1 },
+    { unit: 'l' },
+  ],
+  [
+    'a field stays if a fallback replaces it',
+    z.object({ n: z.number().min(0).catch(0) }),
+    { n: -1 },
+  ],
   ['the content of a Set stays', Counts.transform((all) => new Set(Object.keys(all))), { a: 1 }],
   ['the content of hidden state stays', Counts.transform((all) => new Secretive(all)), { a: 1 }],
   ['an output that varies as a whole proves nothing', Counts.transform(() => ticks++), { a: 1 }],
@@ -87,6 +104,23 @@ t.test('a column goes from many rows in a few trials', async (t) => {
   const { sent } = await withoutStripped(rows, (value) => ++count && schema.parse(value))
   t.ok(sent.every((row) => Object.keys(row).join() === 'name'))
   t.ok(count < 20)
+})
+
+t.test('fields that are converted in place need no trial', async (t) => {
+  let count = 0
+  const schema = z.array(z.object({ x: z.number().transform(Math.round) }))
+  await withoutStripped([{ x: 0.3 }, { x: 1.3 }], (value) => ++count && schema.parse(value))
+  t.equal(count, 1)
+})
+
+t.test('a filter also loses a declared field that it drops, but none that it uses', async (t) => {
+  const schema = z
+    .object({ token: z.string().optional(), ms: z.number().default(0) })
+    .transform(({ ms }) => ({ ms }))
+  const timed = schema.transform(({ ms }) => ({ until: ticks++ + ms }))
+  const filter = ({ parse }) => withoutStripped({ token: 't', ms: 5 }, parse, { isFilter: true })
+  t.strictSame(filter(schema).sent, { ms: 5 })
+  t.equal(filter(timed).sent.ms, 5)
 })
 
 t.test('a validator that deletes in place changes nothing of the program', async (t) => {
