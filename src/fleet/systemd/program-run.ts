@@ -15,6 +15,8 @@ const EXITED = '1'
  * killed. No crash leads there, because the units restart always and without a limit.
  */
 const STOPPED: readonly string[] = ['dead', 'failed']
+/** SIGHUP, SIGINT and SIGTERM. A program of startLyre() ends by these after a clean stop. */
+const STOP_SIGNALS: readonly string[] = ['1', '2', '15']
 const OUTPUT_LINES = 100
 /** By default, the journal drops the lines of a burst long before this count. */
 const OUTPUT_LINES_MAX = 100_000
@@ -54,9 +56,10 @@ export class ProgramRun {
     return this.#properties.get('InvocationID') ?? ''
   }
 
-  /** Whether it has ended with an exit code other than 0, or by a signal that no stop has sent. */
+  /** Whether it has ended with an exit code other than 0, or by a signal that asks for no stop. */
   get hasCrashed(): boolean {
-    return this.awaitsRestart && (this.wasKilled || this.#properties.get('ExecMainStatus') !== '0')
+    const harmless = this.wasKilled ? STOP_SIGNALS : ['0']
+    return this.awaitsRestart && !harmless.includes(this.#properties.get('ExecMainStatus') ?? '')
   }
 
   get wasKilled(): boolean {

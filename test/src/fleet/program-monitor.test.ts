@@ -106,16 +106,21 @@ t.test(
   },
 )
 
-t.test('an exit with 0 and a stop are no crashes, unlike a signal', NEEDS_PROC, async (t) => {
-  const endOf = async (ending, change = {}) => {
-    const pi = createPi(t, { crashesAt: 3, ending })
-    await watch(Object.assign(pi, change))(8)
-    return `${pi.runs[0].state} ${pi.runs[0].crashes.length}`
-  }
-  t.equal(await endOf('ExecMainCode=1\nExecMainStatus=0'), 'restarted 0')
-  t.equal(await endOf('ExecMainCode=2\nExecMainStatus=15'), 'restarted 1')
-  t.equal(await endOf('ExecMainCode=2\nExecMainStatus=15', { isStopped: true }), 'stopped 0')
-})
+t.test(
+  'an exit with 0, SIGTERM and a stop are no crashes, unlike SIGKILL',
+  NEEDS_PROC,
+  async (t) => {
+    const endOf = async (ending, change = {}) => {
+      const pi = createPi(t, { crashesAt: 3, ending })
+      await watch(Object.assign(pi, change))(8)
+      return `${pi.runs[0].state} ${pi.runs[0].crashes.length}`
+    }
+    t.equal(await endOf('ExecMainCode=1\nExecMainStatus=0'), 'restarted 0')
+    t.equal(await endOf('ExecMainCode=2\nExecMainStatus=15'), 'restarted 0')
+    t.equal(await endOf('ExecMainCode=2\nExecMainStatus=9'), 'restarted 1')
+    t.equal(await endOf('ExecMainCode=2\nExecMainStatus=15', { isStopped: true }), 'stopped 0')
+  },
+)
 
 t.test('a crash is shown for a day, also after a power cut', NEEDS_PROC, async (t) => {
   const pi = createPi(t, { crashesAt: 3 })

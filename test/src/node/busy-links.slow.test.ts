@@ -339,10 +339,10 @@ t.test(
   },
 )
 
-t.test('a loop goes on without such a member, and its loss names the option', async (t) => {
-  const { resumedMs, problems } = await loopThroughDropout(t, {})
+t.test('a loop goes on while the queue of such a member has room, and loses nothing', async (t) => {
+  const { resumedMs, problems, lost } = await loopThroughDropout(t, {})
   t.ok(resumedMs < 1_700, `it goes on after ${resumedMs} ms`)
-  t.match(problems[0].text, /messages to eve were dropped.*everyMember: true/)
+  t.strictSame([problems, lost], [[], 0])
 })
 
 t.test('a program is not blamed for the backlog of an outage', async (t) => {
