@@ -1,14 +1,16 @@
 // `lyre feed aside`: shows, releases and discards the entries that a reader has set aside.
 
 import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { Option } from 'commander'
+import { folderNameOf } from '../../../protocol/feeds/storage.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
 import { valueToJson } from '../../../src/json-lines/data.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
-import { withJson, withName, withNetwork } from '../../shared/flags.ts'
+import { parseText, withJson, withName, withNetwork } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import type { Subcommand } from '../../shared/subcommand.ts'
+import { repeated, type Subcommand } from '../../shared/subcommand.ts'
 import { type FeedSettings, visitFeeds, withoutNetwork } from './settings.ts'
 
 /** The flags of `lyre feed aside`. */
@@ -17,12 +19,18 @@ interface AsideSettings extends FeedSettings {
   readonly discard?: readonly string[]
 }
 
+const parseIds = repeated(parseText)
+
 /** Declares the flags and the action of `lyre feed aside`. */
 export function declareAside(subcommand: Subcommand): void {
   subcommand
     .argument('<feed>', 'the name of the feed')
-    .option('--release <id...>', 'let the reader carry out these commands, or all')
-    .addOption(new Option('--discard <id...>', 'delete these entries, or all').conflicts('release'))
+    .option('--release <id...>', 'let the reader carry out these commands, or all', parseIds)
+    .addOption(
+      new Option('--discard <id...>', 'delete these entries, or all')
+        .argParser(parseIds)
+        .conflicts('release'),
+    )
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
     `
@@ -40,9 +48,10 @@ Examples:
 
 function run(settings: AsideSettings, io: ProcessIo, name: string): Promise<number> {
   const { state, release, discard } = settings
-  // A mistyped folder would be created, and look as if nothing were set aside.
-  if (state === undefined || (io.network === undefined && !existsSync(state)))
-    throw new UsageError("give the reader's existing state folder as --state FOLDER")
+  if (state === undefined) throw new UsageError("give the reader's state folder as --state FOLDER")
+  // A mistyped folder or feed would look as if nothing were set aside.
+  if (io.network === undefined && !existsSync(join(state, 'feeds', folderNameOf(name))))
+    throw new UsageError(`${state} has no feed ${name}: check the name, and the folder of --state`)
 
   return visitFeeds(withoutNetwork(settings), io, async ({ lyre, signal, print, printJson }) => {
     await lyre.start({ signal })
