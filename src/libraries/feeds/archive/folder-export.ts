@@ -194,12 +194,15 @@ function* absencesOf(
 }
 
 function* edgesOf(
-  { files, isCopy }: FolderOutline,
+  { files, isCopy, countInvalid }: FolderOutline,
   { since, until }: TimeRange,
 ): Generator<ExportPart> {
   const first = files[0]?.stretches[0]
-  if (first && first.first > 1 && since < first.firstAt)
-    yield { edge: { side: 'begins', at: first.firstAt } }
+  if (first && first.first > 1 && since < first.firstAt) {
+    const earlier = { first: 1, last: first.first - 1 }
+    if (countInvalid?.(first.writer, earlier) !== earlier.last)
+      yield { edge: { side: 'begins', at: first.firstAt } }
+  }
   const at = Math.max(...(files.at(-1)?.stretches ?? []).map(({ lastAt }) => lastAt))
   if (isCopy && Number.isFinite(until - at) && until > at) yield { edge: { side: 'ends', at } }
 }

@@ -52,6 +52,9 @@ t.test('invalid entries are counted and no gap, until a later schema accepts the
   t.has(await exportOf(farm), { values: [1, 2], counts: [3] })
   t.has(await exportOf(farm, { every: 'day' }), { rows: [{ count: 2 }], counts: [3] })
   t.same((await exportOf(farm, { invalid: 'show' })).values, [1, 2, ['a'], ['b'], ['c']])
+  const warnings = []
+  await exportOf(farm, { invalid: 'show', onWarning: (text) => warnings.push(text) })
+  t.same(warnings, [], 'an invalid first entry is no sign of an earlier archive')
 
   await save(undefined, 'start')
   t.same((await exportOf(farm, { invalid: 'show' })).values, [1, 2, 'a', 'b', 'c'])
