@@ -14,7 +14,7 @@ import { MAP_COMMANDS, PipeMaps } from './maps.ts'
 import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'
 import { PROBLEM_COMMANDS, report } from './problem-reports.ts'
 import { QUERY_COMMANDS, Queries } from './queries.ts'
-import { FEED_COMMANDS, LOG_COMMANDS, log, PipeFeeds } from './records.ts'
+import { FEED_COMMANDS, LOG_COMMANDS, log, logged, PipeFeeds } from './records.ts'
 
 const { set: SET } = NODE_COMMANDS
 const COMMANDS = {
@@ -57,7 +57,7 @@ export class PipeSession {
     this.#outgoing = new OutgoingCalls(lyre, output)
     this.#incoming = new IncomingCalls(lyre, output)
     this.#maps = new PipeMaps(lyre, output)
-    this.#feeds = new PipeFeeds(lyre, signal)
+    this.#feeds = new PipeFeeds(lyre, output, signal)
     this.#queries = new Queries(lyre, signal)
   }
 
@@ -69,7 +69,12 @@ export class PipeSession {
       this.handleBadLine(line, error)
     }
     try {
-      const reply = this.#run(checkCommand(this.#parse(line), COMMANDS))
+      const command = checkCommand(this.#parse(line), COMMANDS)
+      if (command.type === 'append')
+        return this.#feeds.append(command, line.length)?.then(() => undefined)
+      const run = (): CommandReply | Promise<CommandReply> => this.#run(command, line.length)
+      // A later command may tell peers that the entries are saved.
+      const reply = this.#feeds.appended()?.then(run) ?? run()
       if (!(reply instanceof Promise)) return this.#reply(reply)
       return reply.then((late) => this.#reply(late), fail)
     } catch (error) {
@@ -92,25 +97,25 @@ export class PipeSession {
   }
 
   /**
-   * Call it at the end of input. Resolves when the program's answers are sent, and its outgoing
-   * calls have ended.
+   * Call it at the end of input. Resolves when the program's answers are sent, and its other
+   * commands are done.
    */
   async finish(): Promise<void> {
     if (!this.#signal.aborted) this.#queries.warnOfSnapshots()
-    await Promise.all([this.#incoming.close(), this.#outgoing.ended()])
+    await Promise.all([this.#incoming.close(), this.commandsDone()])
   }
 
-  /** Resolves when each outgoing call has its last reply. */
-  async callsEnded(): Promise<void> {
-    await this.#outgoing.ended()
+  /** Resolves when each outgoing call and append has its last reply, and each record is logged. */
+  async commandsDone(): Promise<void> {
+    await Promise.all([this.#outgoing.ended(), this.#feeds.appended(), logged(this.#lyre)])
   }
 
-  /** Fails the program's outgoing calls. Resolves when each has its last reply. */
+  /** Fails the program's outgoing calls. Resolves when they and its appends have their replies. */
   async stop(): Promise<void> {
     this.#unwatch?.()
     this.#maps.stop()
     this.#outgoing.stop()
-    await this.#outgoing.ended()
+    await Promise.all([this.#outgoing.ended(), this.#feeds.appended()])
   }
 
   #parse(line: Uint8Array): unknown {
@@ -122,7 +127,7 @@ export class PipeSession {
     }
   }
 
-  #run(command: Command): CommandReply | Promise<CommandReply> {
+  #run(command: Command, lineBytes: number): CommandReply | Promise<CommandReply> {
     const { type, fields } = command
     if (Object.hasOwn(MAP_COMMANDS, type)) return this.#maps.run(command)
     if (Object.hasOwn(FEED_COMMANDS, type)) return this.#feeds.run(command)
@@ -143,7 +148,7 @@ export class PipeSession {
       case 'answer':
         return this.#incoming.answer(fields)
       case 'log':
-        return void log(this.#lyre, fields)
+        return void log(this.#lyre, fields, lineBytes)
       case 'report':
         return void report(this.#lyre, fields)
       case 'problems':

@@ -101,13 +101,13 @@ export class PipeConnection {
   }
 
   /**
-   * Waits until the program's calls have ended and its messages have arrived. Unlike finish(), it
+   * Waits until the program's commands are done and its messages have arrived. Unlike finish(), it
    * withdraws no service, so that callers see a crash.
    * @returns false at the signal, or if messages are lost.
    */
   async flush(): Promise<boolean> {
     const { signal } = this.#leaving
-    await unlessAborted(this.#session.callsEnded(), signal)
+    await unlessAborted(this.#session.commandsDone(), signal)
     return (await shutdownOf(this.#lyre).flush(signal)) && !signal.aborted
   }
 
