@@ -54,7 +54,7 @@ export class LastDeliveries {
   // Tracking sends while the node runs.
 
   /** Tracks the last message to a peer, so that a stop waits for it. */
-  trackLastSend(uuid: Uuid, kind: 'result' | 'value'): void {
+  trackLastSend(uuid: Uuid, kind: Exclude<TrackedKind, 'message'>): void {
     const mailbox = this.#state.peers.get(uuid)?.mailbox
     if (mailbox !== undefined) mailbox.tracked[kind] = mailbox.contentCount
   }

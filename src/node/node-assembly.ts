@@ -56,7 +56,7 @@ import { warnOfLongQueue } from './usage-warnings/long-queue.ts'
 import { UnreadValues } from './usage-warnings/unread-values.ts'
 import { UsageWarnings } from './usage-warnings/usage-warnings.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
-import { LIBRARY_PREFIX, Values } from './values/values.ts'
+import { LIBRARY_PREFIX, VALUES_CHANNEL, Values } from './values/values.ts'
 
 /**
  * The internals of one node. Libraries and features reach them with internalsOf().
@@ -296,12 +296,15 @@ export class NodeAssembly {
   }
 
   openValuesOnTrial(): () => void {
-    if (this.values !== undefined || !this.wantsValuesUnasked) return () => {}
+    if (this.values !== this.#trialValues || !this.wantsValuesUnasked) return () => {}
     const values = this.openValues()
     this.#trialValues = values
     return () => {
-      if (this.#trialValues !== values) return
+      if (this.#trialValues !== values || this.driver.phase !== 'started') return
       values.close()
+      // An unconfirmed farewell would count as a lost message if the node stopped right away.
+      for (const { uuid } of this.harmony.peers(groupOfChannel(VALUES_CHANNEL)))
+        this.harmony.lastDeliveries.trackLastSend(uuid, 'latest')
       this.values = undefined
       this.#trialValues = undefined
       this.events.held.dropValues()

@@ -105,7 +105,7 @@ t.test(
   async (t) => {
     const program = "require('lyre').createLyre({ beaconPort: -1 })"
     const { stderr } = await runProgram(project, process.execPath, ['-e', program])
-    const [, line] = /at new Lyre \(.*src-node\.js:(\d+)/.exec(stderr)
+    const [, line] = /at withMachineKey \(.*src-node\.js:(\d+)/.exec(stderr)
     t.match(read('dist/src/src-node.js').split('\n')[line - 1], /^.{0,60}resolveOptions\(.{0,80}$/)
   },
 )

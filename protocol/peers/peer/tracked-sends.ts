@@ -6,7 +6,8 @@ import type { QueuePosition } from '../../base/queue-position.ts'
 
 /**
  * `message`: a whisper or shout of the program. `result`: that of a call which has ended during a
- * stop. `value`: a live value of the program. `latest`: a shout with the policy `keep-latest`.
+ * stop. `value`: a live value of the program. `latest`: what gets a moment and no warning, such as
+ * a shout with the policy `keep-latest`.
  */
 export type TrackedKind = 'message' | 'result' | 'value' | 'latest'
 

@@ -11,7 +11,12 @@ const SLOW_MS = 1_000
  * waits this many times the excess, so that such a program loses little time.
  */
 const USUAL_MS = 1
-const PAUSE_FACTOR = 50
+const PAUSE_FACTOR = 200
+/**
+ * Only the quickest of this many collections counts, because one is also slow if another process
+ * has interrupted it, or if it is the first after a pause.
+ */
+const SAMPLE_COUNT = 4
 /**
  * When glibc frees a block of this size, it raises its thresholds, and stops returning the memory
  * of dead buffers to the kernel after each collection. Its pages are never touched, so it costs
@@ -24,6 +29,7 @@ type Collect = (options: { readonly type: 'minor' }) => void
 let receivedBytes = 0
 let countedSince = 0
 let pausedUntil = 0
+const durations: number[] = []
 let collect: Collect | undefined
 
 /** Call it before each allocation for received data. */
@@ -40,7 +46,8 @@ export function noteReceiveBuffer(bytes: number): void {
   collect ??= prepare()
   collect({ type: 'minor' })
   const endedAt = performance.now()
-  pausedUntil = endedAt + PAUSE_FACTOR * (endedAt - now - USUAL_MS)
+  if (durations.push(endedAt - now) < SAMPLE_COUNT) return
+  pausedUntil = endedAt + PAUSE_FACTOR * (Math.min(...durations.splice(0)) - USUAL_MS)
 }
 
 /** @returns a function that does nothing if the runtime offers no collection of young objects. */

@@ -65,3 +65,16 @@ t.test('a stop ends the search', async (t) => {
   await simulation.runUntil(Promise.all([started, lyre.stop()]))
   t.ok(simulation.now - beganAt < 500)
 })
+
+for (const turns of [0, 1]) {
+  t.test(`a job that stops ${turns} turns after its start counts no lost message`, async (t) => {
+    const { simulation, lyre } = await street(t)
+    const job = async () => {
+      await lyre.start()
+      if (turns > 0) await simulation.sleep(0.01)
+      await lyre.stop()
+    }
+    await simulation.runUntil(job())
+    t.equal(lyre.diagnostics().messages.lost, 0)
+  })
+}
