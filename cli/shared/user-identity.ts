@@ -18,7 +18,9 @@ export function defaultName(
   host: string = hostname(),
 ): string {
   const [label = ''] = host.split('.')
-  const parts = [user ?? '', label].map((part) => sanitize(part.trim(), PART_LENGTH_MAX))
+  const parts = [user ?? '', label].map((part) =>
+    sanitize(part.trim().replaceAll('\n', ''), PART_LENGTH_MAX),
+  )
   return parts.filter((part) => part !== '').join('@') || 'somebody'
 }
 

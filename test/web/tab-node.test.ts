@@ -11,7 +11,10 @@ t.test('a tab waits while the interface of its server has no address', async (t)
   const all = host.interfaces()
   const wifi = all.find(({ address }) => address.startsWith('10.'))
   let listed = all
-  const server = new Lyre({ interface: wifi.name }, { ...host, interfaces: () => listed })
+  const server = new Lyre(
+    { interface: wifi.name, searchMs: 0 },
+    { ...host, interfaces: () => listed },
+  )
   server.on('warning', () => {})
   await simulation.runUntil(server.start())
   listed = [{ ...wifi, name: 'docker0', address: '172.17.0.1' }]

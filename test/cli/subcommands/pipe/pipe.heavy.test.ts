@@ -162,7 +162,6 @@ t.test('an unknown peer gets 0 messages, an ambiguous name is an error', async (
     ada.send({ whisper: to, content: 'x' })
     t.same(await reply(ada, 'whisper'), { reply: 'whisper', to, count: 0 })
   }
-  // Like any program, a script gets the warning `shout-early` unless it waits for its peers.
   ada.send({ synced: true })
   await reply(ada, 'synced')
   ada.send({ shout: 'EMPTY', content: 'x' })
