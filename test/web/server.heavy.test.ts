@@ -188,9 +188,9 @@ t.test('lyre web does not follow another visitor into a group', async (t) => {
   const flags = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
   const web = callCommand(t, ['web', '--name', 'web', '--listen', '0', ...flags])
   await web.next('the network is at')
-  await visitor.waitForPeers(2)
+  await visitor.waitForPeers(2, { visitors: true })
   ada.lyre.join('HALL')
-  const [peer] = await ada.lyre.waitForPeers(1, { group: 'HALL' })
+  const [peer] = await ada.lyre.waitForPeers(1, { group: 'HALL', visitors: true })
   t.same(peer.groups, ['HALL'])
 })
 

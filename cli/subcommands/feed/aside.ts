@@ -34,9 +34,9 @@ export function declareAside(subcommand: Subcommand): void {
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
     `
-A reader sets aside the entries that its schema refuses, and gets them at a later
-start, once they are valid. An entry for one node is a command, and also waits
-for --release. Stop the reader first, and give its folder as --state.
+A reader sets aside the entries that its schema refuses, and gets them at a
+later start, once they are valid. An entry for one node is a command, and also
+waits for --release. Stop the reader first, and give its folder as --state.
 
 Examples:
   lyre feed aside orders --state robot

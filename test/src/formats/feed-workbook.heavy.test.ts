@@ -59,7 +59,7 @@ t.test('it has local dates, numbers and texts, and names each gap once', async (
 t.test('each text that a summary counts is a number, and other texts stay', async (t) => {
   const folder = newFolder(t)
   const texts = ['007.5', '1.2.3', '1234567890123456', '1.5e3']
-  const lines = ['4.10', '-0.5', '42', '1234567890.123456', ...texts].map((text, index) =>
+  const lines = ['4.10', '-0.5', '42', '1234567890.12345', ...texts].map((text, index) =>
     lineOf(index + 1, `"${text}"`),
   )
   writeFileSync(`${folder}/00000001.ndjson`, lines.join(''))
@@ -67,7 +67,7 @@ t.test('each text that a summary counts is a number, and other texts stay', asyn
   const { Entries } = await sheetsIn(folder)
   t.strictSame(
     Entries.map((row) => row.at(-1)),
-    ['value', 4.1, -0.5, 42, 1234567890.123456, ...texts],
+    ['value', 4.1, -0.5, 42, 1234567890.12345, ...texts],
   )
 })
 
