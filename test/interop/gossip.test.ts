@@ -18,7 +18,7 @@ function czmq(t: Test, how: 'bind' | 'connect', endpoint: string): Child {
 }
 
 function node(t: Test, name: string, options: LyreOptions): Lyre {
-  const lyre = createLyre({ name, interface: '127.0.0.1', beacon: false, ...options })
+  const lyre = createLyre({ name, interface: '127.0.0.1', beacon: false, searchMs: 0, ...options })
   t.teardown(() => lyre.stop({ lingerMs: 0 }))
   return lyre
 }
