@@ -88,14 +88,14 @@ const IMPORTS_ONLY = {
   'src/fleet/': `protocol/base/ protocol/updates/ protocol/zre/zre.ts src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/credentials.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/base/text-encoding.ts src/index.ts ${LIBRARY_ENTRIES} ${UNEXPORTED}`,
   'src/log-store/': `src/index.ts src/json-lines/ src/base/disk-reserve.ts ${HELPERS}`,
-  'src/pipe/': `src/index.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
+  'src/pipe/': `src/index.ts src/node/log/foreign-levels.ts src/node/log/stream-backpressure.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/additions/ src/node/options/ src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts protocol/base/addresses.ts protocol/base/endpoints.ts ${NODE_INTERNALS} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/status/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
+  'cli/': `src/index.ts protocol/base/addresses.ts protocol/base/endpoints.ts protocol/feeds/storage.ts ${NODE_INTERNALS} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/status/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${SHOUTS} ${HELPERS} ${SHARED} cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',

@@ -31,6 +31,7 @@ function idle() {}
 async function createStage() {
   const simulation = new Simulation({ seed: 1, wifi: 'n' })
   const [ada, bob] = ['ada', 'bob'].map((name) => simulation.createLyre({ name, state: '/state' }))
+  ada.on('warning', idle)
   const prepare = async () => {
     await Promise.all([ada.start(), bob.start()])
     await ada.waitForPeers(1)

@@ -14,6 +14,7 @@ import { startNodes } from '../../support/simulation.ts'
 async function start(t) {
   const options = { name: 'pipe', state: 'pipe', log: { level: 'info' } }
   const { simulation, nodes } = await startNodes(t, options, { name: 'ada', state: 'ada' })
+  nodes[0].on('warning', () => {})
   const lines = []
   const output = { replies: new MemoryLimit(1e6), write: (line) => lines.push(line) }
   const session = new PipeSession(nodes[0], output, new AbortController().signal)

@@ -149,7 +149,11 @@ t.test('gaps are recorded in a file of their own', async (t) => {
 
 t.test('a folder takes one call at a time, and is free after an error', async (t) => {
   const { farm, lyre, save, values } = await createLogger()
-  const first = saveFeed(lyre, { on() {}, off() {}, read: () => Promise.reject(new Error('no')) }, { to: '/log/' })
+  const first = saveFeed(
+    lyre,
+    { on() {}, off() {}, read: () => Promise.reject(new Error('no')) },
+    { to: '/log/' },
+  )
   const failing = t.rejects(first, /no/)
   await t.rejects(save([entryOf(1)]), /already writes to \/log/)
   await farm.until(failing)

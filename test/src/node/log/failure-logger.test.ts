@@ -12,7 +12,7 @@ t.test('each new error is logged, and its repeats are counted', async (t) => {
     logger.handleFailure({ code: 'handler-failed', subject: 'pick', text: 'failed', error }, 0)
   }
   logger.handleTimeout(60_000)
-  t.same(records, [
+  t.strictSame(records, [
     ['error', 'failed', 'jammed'],
     ['error', 'failed', 'empty'],
     ['error', '2 more times: failed', undefined],

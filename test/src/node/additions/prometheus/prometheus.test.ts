@@ -145,7 +145,7 @@ t.test('labels that would spoil the page are refused', async (t) => {
   const registry = new Registry()
   for (const labels of [{ name: 'a' }, { le: '1' }, { 'node-name': 'a' }, { node: undefined }])
     t.throws(() => registerMetrics(ada, registry, { labels }), UsageError)
-  t.same(registry.getMetricsAsArray(), [])
+  t.strictSame(registry.getMetricsAsArray(), [])
 
   registerMetrics(ada, registry, { labels: { site: 'barn' } })
   t.throws(() => registerMetrics(bob, registry, { labels: { site: 'shed' } }), /sets site itself/)
