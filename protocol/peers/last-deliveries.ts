@@ -1,11 +1,11 @@
 // What a node still has to deliver when it stops or its process exits. The caller decides how long
 // to wait. This class asks the peers, and says which messages may not have reached them.
-// Spec: harmony.md 6.6 to 6.11.
+// Spec: harmony.md 6.6 to 6.12.
 
 import { NO_BYTES, type Uuid } from '../base/bytes.ts'
 import type { QueuePosition } from '../base/queue-position.ts'
 import { NEVER } from '../base/time.ts'
-import { EXIT_GROUP } from '../channels/channels.ts'
+import { EXIT_GROUP, STOPPING_GROUP } from '../channels/channels.ts'
 import { BRIDGED_HEADER, BROWSER_HEADER, isVisitor } from '../zre/zre.ts'
 import type { ConnectionId } from './peer/connection-states.ts'
 import type { PeerRecord } from './peer/peer-record.ts'
@@ -33,12 +33,15 @@ export interface AwaitedPeer extends Owed {
 export interface DeliveryWatch {
   /** The peers that are here, and have yet to confirm something. */
   awaited(): AwaitedPeer[]
-  /** The peers that awaited() has seen exit without a confirmation. */
+  /** The peers that awaited() has seen exit, or announce their stop, without a confirmation. */
   readonly exited: readonly Owed[]
 }
 
 /** The positions that a peer has to confirm. */
-type Goal = Readonly<Record<TrackedKind | 'messageCount' | 'other', number>>
+type Goal = Record<TrackedKind | 'messageCount' | 'other', number>
+
+/** The goal of a running wait, which holds for one session with the peer. */
+type OpenGoal = Goal & { readonly epoch: number }
 
 /**
  * The last deliveries of one node; get them from `Harmony.lastDeliveries`. Methods that send
@@ -102,7 +105,7 @@ export class LastDeliveries {
    * @param options `isEverythingAwaited`: whether the messages of libraries count too.
    */
   requestConfirmations({ isEverythingAwaited = false } = {}): DeliveryWatch {
-    const goals = new Map<PeerRecord, Goal & { readonly epoch: number }>()
+    const goals = new Map<PeerRecord, OpenGoal>()
     const lastSeen = new Map<PeerRecord, AwaitedPeer>()
     const exited: Owed[] = []
 
@@ -117,8 +120,18 @@ export class LastDeliveries {
         requestZreConfirmation(this.#state, peer)
     }
 
+    // Such a peer still confirms messages, but its program no longer gets them (harmony.md 6.12).
+    const giveUpMessages = (peer: PeerRecord, goal: OpenGoal): void => {
+      const owed = lastSeen.get(peer) ?? owedOf(peer, goal, peer.mailbox.settledContentCount)
+      if (owed.messageCount > 0) exited.push(owed)
+      lastSeen.delete(peer)
+      goal.message = 0
+      goal.messageCount = 0
+    }
+
     const awaited = (): AwaitedPeer[] => {
       for (const [peer, goal] of goals) {
+        if (peer.groups.has(STOPPING_GROUP)) giveUpMessages(peer, goal)
         const isHere = peer.present && peer.epoch === goal.epoch
         const open = isHere ? awaitedOf(this.#state, peer, goal) : undefined
         const last = lastSeen.get(peer)

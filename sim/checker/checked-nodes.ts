@@ -21,6 +21,11 @@ export interface RunNetwork {
 /** The network of all nodes in most workloads. */
 export const OPEN_NETWORK: RunNetwork = { name: 'open', keys: [] }
 
+/** The default of `expiredTimeoutMs`. */
+export const EXPIRED_MS = 30_000
+/** After this time, peers know that a node has started or stopped, if nothing else is wrong. */
+export const NOTICED_MS = 3_000
+
 const NOT_YET = Number.NEGATIVE_INFINITY
 const NO_GROUPS: ReadonlySet<string> = new Set()
 
@@ -114,6 +119,16 @@ export class CheckedNodes {
   /** The newest node that has this uuid. */
   withUuid(uuid: Uuid): CheckedNode | undefined {
     return this.#byUuid.get(uuid)
+  }
+
+  /**
+   * A HELLO can wait for long while its receiver has paused the connection. If the sender crashes
+   * meanwhile, it still enters, and then needs the whole timeout to expire.
+   */
+  isYetToExpire({ uuid, at }: KnownPeer): boolean {
+    const peer = this.withUuid(uuid)
+    const hasEnteredDead = peer?.state === 'crashed' && at > peer.endedAt
+    return hasEnteredDead && this.#clock.now - at <= EXPIRED_MS + NOTICED_MS
   }
 
   fault(fault: Fault): void {

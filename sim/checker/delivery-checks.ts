@@ -452,6 +452,7 @@ export class MessageChecks {
     )
 
     if (node.state !== 'started' || waiting + unconfirmed === 0) return
+    if ([...node.sessions.values()].some((session) => this.#nodes.isYetToExpire(session))) return
     const seen = `${waiting} waiting, ${unconfirmed} unconfirmed`
     this.#report('I5', { node, expected: 'all messages arrived or lost', seen })
   }

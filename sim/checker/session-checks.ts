@@ -7,20 +7,22 @@ import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
-import type { CheckedNode, CheckedNodes, KnownPeer } from './checked-nodes.ts'
+import {
+  type CheckedNode,
+  type CheckedNodes,
+  EXPIRED_MS,
+  type KnownPeer,
+  NOTICED_MS,
+} from './checked-nodes.ts'
 import { orderBrokenBy } from './event-order.ts'
 import type { Report } from './findings.ts'
 import type { DisturbanceKind, RecentFaults } from './recent-faults.ts'
 
-/** The default of `expiredTimeoutMs`. */
-const EXPIRED_MS = 30_000
 /**
  * How long a fault can have effects: a node waits this long for a lost peer, and then the peer may
  * wait as long for the node.
  */
 const AFTERMATH_MS = 2 * EXPIRED_MS
-/** After this time, peers know that a node has started or stopped, if nothing else is wrong. */
-const NOTICED_MS = 3_000
 /**
  * If data travels longer than this, answers to pings arrive late, and healthy peers may briefly
  * look silent.
@@ -233,9 +235,9 @@ export class SessionChecks {
       for (const peer of awake) {
         if (peer !== node && peer.network === node.network) this.#checkView(node, peer)
       }
-      for (const uuid of node.sessions.keys()) {
-        const peer = this.#nodes.withUuid(uuid)
-        if (peer === undefined || peer.isAwake) continue
+      for (const session of node.sessions.values()) {
+        const peer = this.#nodes.withUuid(session.uuid)
+        if (peer === undefined || peer.isAwake || this.#nodes.isYetToExpire(session)) continue
         this.#report('I8', {
           node,
           peer,

@@ -52,7 +52,7 @@ import { StatusReporter } from './status/status-reporter.ts'
 import { StatusWatches } from './status/status-watches.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
-import { warnOfLongQueue } from './usage-warnings/long-queue.ts'
+import { warnOfLongQueue, warnOfOverflow } from './usage-warnings/long-queue.ts'
 import { UnreadValues } from './usage-warnings/unread-values.ts'
 import { UsageWarnings } from './usage-warnings/usage-warnings.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
@@ -216,6 +216,7 @@ export class NodeAssembly {
       this.values,
       this.statusReporter,
       this.describer,
+      { handleEvent: (event) => warnOfOverflow(this, event) },
       this.watches,
     ]
   }

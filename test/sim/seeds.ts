@@ -117,4 +117,14 @@ export const SEEDS: readonly KeptSeed[] = [
     wifi: { standard: 'g', basicRateMbps: 6, broadcastLoss: 0.05 },
     found: 'checker: it expected a goodbye that waited behind logs on a slow connection',
   },
+  {
+    seed: 359_824_089_838,
+    workload: 'sleepers',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    wifi: { standard: 'n', broadcastLoss: 0.05 },
+    found: 'checker: it gave a dead peer, whose HELLO was read late, no time to expire',
+  },
 ]

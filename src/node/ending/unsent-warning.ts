@@ -1,5 +1,5 @@
-// Knows why a node ends, and so which unsent work is a loss. It alone words the warning
-// `work-unsent`: participants only say what is left.
+// Knows why a node ends, and so which unsent work is a loss. It words the warning `work-unsent`
+// for them: participants only say what is left.
 
 import type { Owed } from '../../../protocol/peers/last-deliveries.ts'
 import { isSignalCode } from '../../base/signalled-stop.ts'
@@ -46,7 +46,7 @@ export class UnsentWarning {
     // A peer that is gone needs no live value.
     const losses = this.describe(exited.map((owed) => ({ ...owed, hasValue: false })))
     if (losses.length === 0) return
-    const text = `a peer has exited during the stop, so ${listWork(losses)} may be lost: use a feed for data that must arrive`
+    const text = `a peer has stopped or exited during the stop, so ${listWork(losses)} may be lost: use a feed for data that must arrive`
     this.#usageWarnings.warn('work-unsent', text)
   }
 

@@ -500,7 +500,8 @@ interface Codes {
    */
   'queue-long': Code<'event'>
   /**
-   * The node ends before its peers have a value, a message, a call or a document.
+   * The node ends before its peers have a value, a message, a call or a document, or a queue has
+   * overflowed.
    * @see docs/reference/api.md#traps
    */
   'work-unsent': Code<'event'>

@@ -1,9 +1,11 @@
-// Warns a program that keeps sending more than a link carries, because its messages still arrive,
-// and nothing else shows how late they are.
+// Warns a program that keeps sending more than a link carries. No call fails for that, so nothing
+// else shows how late its messages are, or that they were dropped.
 // Spec: links.md 7.
 
 import type { LongQueue } from '../../../protocol/peers/delivery/long-queues.ts'
+import { isVisitor } from '../../../protocol/zre/zre.ts'
 import type { NodeAssembly } from '../../base/internals.ts'
+import type { LyreEvent } from '../reporting/events.ts'
 
 /**
  * Call it after each check of the peers.
@@ -14,6 +16,18 @@ export function warnOfLongQueue({ harmony, usageWarnings, sender }: NodeAssembly
 
   // No single line of the program is to blame.
   usageWarnings.warn('queue-long', adviceOn(queue))
+}
+
+/** A queue can overflow within a moment, before warnOfLongQueue() has seen it grow. */
+export function warnOfOverflow({ usageWarnings, sender }: NodeAssembly, event: LyreEvent): void {
+  if (event.type !== 'exit' || event.cause !== 'limit' || event.lost === 0) return
+  if (!sender.hasProgramSent || isVisitor(event.peer)) return
+
+  const advice =
+    `messages to ${event.peer.name} were dropped, because this program has sent more than the ` +
+    'link or the peer can take. Await drained() whenever congested() is true'
+  // It has its own topic, so that it does not hide the warning of a later stop.
+  usageWarnings.warn('work-unsent', advice, {}, 'overflow')
 }
 
 function adviceOn({ name, queueMs, messageBytes }: LongQueue): string {

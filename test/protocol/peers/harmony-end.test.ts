@@ -2,6 +2,7 @@
 // 5.2 and 6.
 
 import t from 'tap'
+import { STOPPING_GROUP } from '../../../protocol/channels/channels.ts'
 import { BRIDGED_HEADER, BROWSER_HEADER, type ZreCommand } from '../../../protocol/zre/zre.ts'
 import { content, helloOf, Machine, UP, uuidOf } from '../../support/harmony.ts'
 import { wholeList } from '../../support/list-patterns.ts'
@@ -342,6 +343,32 @@ t.test('a stop counts what each peer has yet to confirm (harmony.md 6.8)', async
   machine.say(-2, { type: 'goodbye' })
   t.strictSame(counts(watch.awaited()), ['p3 3'])
   t.strictSame(counts(watch.exited), ['p2 2'])
+})
+
+t.test('a peer that announces its stop confirms no later message (harmony.md 6.12)', async (t) => {
+  const machine = new Machine()
+  const { harmony } = machine
+  const confirm = (peer) => harmony.mailbox(peer).confirm(harmony.mailbox(peer).mark())
+  const announceStop = (peer) =>
+    machine.say(-peer, { type: 'join', group: STOPPING_GROUP, status: 1 })
+  for (const peer of [1, 2, 3]) {
+    machine.enterLyre(peer)
+    harmony.whisper(uuidOf(peer), content('last'), machine.now, undefined, true)
+  }
+  machine.settle()
+  announceStop(1)
+  const watch = harmony.lastDeliveries.requestConfirmations()
+  const names = (list) => list.map(({ name }) => name)
+  t.strictSame(names(watch.awaited()), ['p2', 'p3'])
+
+  confirm(2)
+  watch.awaited()
+  for (const peer of [2, 3]) announceStop(peer)
+  confirm(3)
+  t.strictSame(watch.awaited(), [])
+  machine.say(-3, { type: 'goodbye' })
+  watch.awaited()
+  t.strictSame(names(watch.exited), ['p1', 'p3'])
 })
 
 t.test('only a program is waited for as long as it needs (harmony.md 6.8)', async (t) => {

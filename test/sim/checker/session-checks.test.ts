@@ -70,3 +70,31 @@ t.test('a goodbye may get lost on WiFi while a radio saves power', async (t) => 
   t.equal(missesGoodbye({ hasWifi: true }), true, 'but not if the radio stays awake')
   t.equal(missesGoodbye({ powerSaveMs: 3_000 }), true, 'and not on cables')
 })
+
+/** Whether the checker objects if bob still sees alice, who has crashed at 10 s. */
+function missesExit({ enteredAt, checkedAt }) {
+  const clock = { now: 0 }
+  const nodes = new CheckedNodes(clock)
+  const findings: string[] = []
+  const run = { clock, nodes, recentFaults: new RecentFaults(clock, {}) }
+  const checks = new SessionChecks(run, {}, (invariant) => findings.push(invariant))
+  const [alice, bob] = ['alice', 'bob'].map((uuid) => {
+    const lyre = { peers: () => [{ uuid: 'alice' }], peerGroups: () => [] }
+    nodes.fault({ type: 'create', node: { uuid, machine: uuid, state: 'running', lyre } })
+    nodes.action(nodes.withUuid(uuid), { type: 'start' })
+    return nodes.withUuid(uuid)
+  })
+
+  clock.now = enteredAt
+  nodes.event(bob, { type: 'enter', peer: { uuid: 'alice' } }, false)
+  Object.assign(alice, { state: 'crashed', endedAt: 10_000 })
+  clock.now = checkedAt
+  checks.checkCalm()
+  return findings.includes('I8')
+}
+
+t.test('a crashed peer whose HELLO was read late gets the time to expire', async (t) => {
+  t.equal(missesExit({ enteredAt: 57_000, checkedAt: 80_000 }), false)
+  t.equal(missesExit({ enteredAt: 57_000, checkedAt: 91_000 }), true, 'but no longer')
+  t.equal(missesExit({ enteredAt: 9_000, checkedAt: 30_000 }), true, 'and only such a peer')
+})

@@ -172,6 +172,8 @@ t.test('a peer that is dropped for reading too slowly is a loss', async (t) => {
     { limits: { queueMessagesMax: 20 } },
     { name: 'bob' },
   )
+  const warnings = []
+  nodes[0].on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
   await simulation.run(2_000)
   simulation.pause(nodes[1])
   while (nodes[0].whisper(nodes[1].uuid, new Uint8Array(10_000)) > 0) await simulation.run(1)
@@ -181,6 +183,7 @@ t.test('a peer that is dropped for reading too slowly is a loss', async (t) => {
     nodes[0].problems(),
     wholeList([{ code: 'peer-too-slow', subject: 'bob', count: Number }]),
   )
+  t.match(warnings, wholeList([/^work-unsent: messages to bob were dropped.*drained\(\)/]))
 })
 
 t.test('a finding of the doctor is a problem once it has lasted', async (t) => {
