@@ -142,7 +142,7 @@ t.test('a page with decimal commas stays open over a deploy', async (t) => {
     }
     await page.locator('fieldset:enabled', { has: field }).waitFor()
     t.equal(await mistakeOf('1,025'), '')
-    t.equal(await mistakeOf('1,030'), 'Enter 1030 or 1.030.')
+    t.equal(await mistakeOf('1.030'), 'Do you mean 1030 or 1,03? Enter one of these.')
     t.equal(await mistakeOf('1,5'), '')
     await eventually('it is saved', () => map.get('gravity') === 1.5)
   })

@@ -223,8 +223,7 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
     const step = Number.isInteger((range.min ?? 0) / (range.step ?? 1)) ? range.step : undefined
     const { value, mistake } = readNumber(
       { ...range, kind: 'number', isInteger: false, step },
-      field.value.trim(),
-      whole,
+      field.value,
     )
     field.setCustomValidity(mistake ?? '')
     if (field.reportValidity()) send(value as number)

@@ -1,7 +1,8 @@
 // Converts between values and the texts of their inputs, and says in plain words what is wrong.
 
 import type { Choice, Field, NumberField } from '../../../protocol/descriptions/fields.ts'
-import { counted, DECIMAL_SIGN, localized, titleOf } from '../text-formatting.ts'
+import { counted, localized, titleOf } from '../text-formatting.ts'
+import { decimalOf, jsonWordOf, questionAbout } from './number-texts.ts'
 
 /** What a user has entered, by the name of the property. A value that is no object has ''. */
 export type Edits = ReadonlyMap<string, string>
@@ -33,15 +34,14 @@ const ON_OFF: readonly Choice[] = [
   { value: true, title: 'On' },
   { value: false, title: 'Off' },
 ]
-/** Many keyboards have a decimal comma, but 1,000 could also be a thousand. */
-const AMBIGUOUS = /^[+-]?[1-9]\d*,\d{3}$/
 
 /** @param present fills the untouched inputs. Its properties that have no input are kept. */
 export function fill(field: Field, edits: Edits, present?: unknown): Filled {
   if (field.kind !== 'object') {
     const input = inputOf('', field, edits, present)
     if (isUnreadable(input)) return { field, inputs: [input], word: undefined }
-    const word = field.kind === 'other' ? input.text : (JSON.stringify(input.value) ?? '')
+    const word =
+      field.kind === 'other' ? jsonWordOf(input.text) : (JSON.stringify(input.value) ?? '')
     return { field, inputs: [input], word }
   }
 
@@ -117,23 +117,23 @@ function isUnreadable({ value, mistake }: Reading): boolean {
 }
 
 function inputOf(name: string, field: Field, edits: Edits, present: unknown): Input {
-  const own = textOf(field, present === undefined ? field.default : present)
-  const text = edits.get(name) ?? (field.kind === 'number' ? localized(own) : own)
+  const text = edits.get(name) ?? textOf(field, present === undefined ? field.default : present)
   // Null, the empty string and a missing property all look empty, and must not become each other.
   const isEmpty = present === null ? field.isNullable : present === '' && field.kind === 'string'
   const mayBeEmpty = field.isOptional || field.isNullable
   if (isEmpty && mayBeEmpty && !edits.has(name)) return { name, field, text, value: present }
-  return { name, field, text, ...read(field, text, own) }
+  return { name, field, text, ...read(field, text) }
 }
 
 function textOf(field: Field, value: unknown): string {
   if (field.kind === 'other' && field.options && !field.isOptional)
     return JSON.stringify(value ?? [])
   if (value === undefined || (value === null && field.isNullable)) return ''
+  if (typeof value === 'number' && field.kind !== 'choice') return localized(value)
   return field.kind === 'string' && typeof value === 'string' ? value : JSON.stringify(value)
 }
 
-function read(field: Field, text: string, own: string): Reading {
+function read(field: Field, text: string): Reading {
   if (isCheckbox(field)) return { value: text === 'true' }
   if (text === '') {
     // Leaving out a cleared input would bring its default back.
@@ -142,7 +142,7 @@ function read(field: Field, text: string, own: string): Reading {
     if (field.isNullable && field.kind !== 'other') return { value: null }
   }
 
-  if (field.kind === 'number') return readNumber(field, text.trim(), own)
+  if (field.kind === 'number') return readNumber(field, text)
   if (field.kind === 'string') {
     const { minLength = 0, maxLength = Number.POSITIVE_INFINITY } = field
     const exceed = (limit: string, length: number): Reading => {
@@ -154,20 +154,23 @@ function read(field: Field, text: string, own: string): Reading {
   }
 
   const choices = choicesOf(field)
-  if (choices === undefined) return text === '' ? {} : { value: text }
+  if (choices === undefined) {
+    const question = questionAbout(text)
+    if (question !== undefined) return { mistake: question }
+    return text === '' ? {} : { value: text }
+  }
+
   const chosen = choices.find(({ value }) => JSON.stringify(value) === text)
   return chosen ? { value: chosen.value } : { mistake: 'Choose one.' }
 }
 
-/** @param own the present value with a decimal point. The input shows it localized. */
-export function readNumber(field: NumberField, typed: string, own = ''): Reading {
-  const isOwn = typed === localized(own)
-  const text = isOwn ? own : typed.replace(',', '.').replace(DECIMAL_SIGN, '.')
-  if (!isOwn && AMBIGUOUS.test(typed))
-    return { mistake: `Enter ${typed.replace(',', '')} or ${text}.` }
+export function readNumber(field: NumberField, typed: string): Reading {
+  const question = questionAbout(typed)
+  if (question !== undefined) return { mistake: question }
 
+  const text = decimalOf(typed)
   const value = Number(text)
-  if (text === '' || !Number.isFinite(value)) return { mistake: 'Enter a number.' }
+  if (text === undefined || !Number.isFinite(value)) return { mistake: 'Enter a number.' }
   if (/^-?\d+$/.test(text) && !Number.isSafeInteger(value)) {
     return { mistake: 'This number has too many digits.' }
   }

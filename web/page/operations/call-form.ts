@@ -1,6 +1,7 @@
 // What a user has chosen and typed for the next call.
 
 import type { Invocation, ServiceNode, ServiceRow } from '../../shared/operations.ts'
+import { jsonWordOf, questionAbout } from '../fields/number-texts.ts'
 import { inOrder } from '../text-formatting.ts'
 import type { DescribedArguments } from './described-arguments.ts'
 
@@ -38,10 +39,15 @@ export class CallForm {
     this.described = undefined
   }
 
+  /** The questions about numbers in the fields for JSON. No call is made while there is one. */
+  get questions(): string[] {
+    return this.described ? [] : this.args.flatMap((word) => questionAbout(word) ?? [])
+  }
+
   /** The request to send. Trailing empty fields are omitted. */
   get request(): CallRequest {
     const { service = '', method = '', node } = this
-    const words = this.described?.filled.map(({ word }) => word ?? '') ?? this.args
+    const words = this.described?.filled.map(({ word }) => word ?? '') ?? this.args.map(jsonWordOf)
     const args = words.slice(0, words.findLastIndex((word) => word !== '') + 1)
     return { service, method, node: node?.uuid, args }
   }

@@ -6,8 +6,9 @@ import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
 import { type Edits, type Filled, fill, hasMistake } from '../fields/field-texts.ts'
+import { jsonWordOf, questionAbout } from '../fields/number-texts.ts'
 import type { PageState } from '../page-state.ts'
-import { label, plain } from '../text-formatting.ts'
+import { label, localized, plain } from '../text-formatting.ts'
 import { type KeyChange, KeyChanges } from './map-changes.ts'
 import { doubtsOf, listNodes, type Outcome, objectionsOf, refusalOf, write } from './map-saving.ts'
 import type { DeclaredSettings } from './map-settings.ts'
@@ -55,6 +56,8 @@ export interface Editor extends Change {
   clear(): void
 }
 
+/** A number within a duration. */
+const AMOUNT = /[\d.,]+/g
 const EMPTY: Draft = { key: '', text: '', edits: new Map(), expires: '' }
 
 export function useEditor(map: EditedMap): Editor {
@@ -105,7 +108,8 @@ export function useEditor(map: EditedMap): Editor {
   const take = (row: Row): void => {
     const { key, value, expiresInMs } = row
     const expires = expiresInMs === undefined ? '' : `${Math.ceil(expiresInMs / 1_000)}s`
-    replace({ ...EMPTY, key, text: textOf(value), expires, taken: { ...row } })
+    const text = typeof value === 'number' ? localized(value) : textOf(value)
+    replace({ ...EMPTY, key, text, expires, taken: { ...row } })
   }
 
   const edit = (changes: Partial<Draft>): void => replace({ ...draft, ...changes })
@@ -142,12 +146,16 @@ async function saveChange(
   isConfirmed: boolean,
   onWritten: () => void,
 ): Promise<Outcome> {
-  const word = filled === undefined ? draft.text : filled.word
+  const word = filled === undefined ? jsonWordOf(draft.text) : filled.word
   if (word === undefined) return { kind: 'failed', text: 'Nothing was changed.' }
+  const numbers = [...(filled ? [] : [draft.text]), ...(draft.expires.match(AMOUNT) ?? [])]
+  const [question] = numbers.flatMap((number) => questionAbout(number) ?? [])
+  if (question !== undefined) return { kind: 'failed', text: `${question} Nothing was changed.` }
+
   const replaces = seenVersion(copy, key)
   const typed = await pageState.request<TypedValue>({
     readValue: word,
-    expires: draft.expires.trim(),
+    expires: draft.expires.trim().replace(AMOUNT, jsonWordOf),
   })
   // Bytes and an object with the field `base64` look the same as JSON, so the last value decides.
   const isObject = filled || Object.hasOwn(Object((draft.taken ?? previous)?.value), 'base64')

@@ -56,7 +56,10 @@ function Caller({ pageState, rows, operator }: CallerProps): VNode {
   const doubts = log.doubtsAbout(request)
 
   const isReady = (): boolean =>
-    pageState.isConnected && settle(operator, rows).targets.length > 0 && form.request.method !== ''
+    pageState.isConnected &&
+    settle(operator, rows).targets.length > 0 &&
+    form.request.method !== '' &&
+    form.questions.length === 0
   const change = (act: (value: string) => unknown) => (value: string) => {
     act(value)
     operator.update()
@@ -132,6 +135,9 @@ function Caller({ pageState, rows, operator }: CallerProps): VNode {
               now.
             </p>
           )}
+          {form.questions.map((question, index) => (
+            <p key={index}>{question}</p>
+          ))}
           {doubts.length > 0 && <p>Nothing was called yet.</p>}
           {doubts.map((doubt) => (
             <p key={doubt} class="sentence">
