@@ -113,8 +113,8 @@ t.test(
     t.strictSame([map.get('pad '), map.get('pad')], [{ base64: 'aG8=' }, undefined])
 
     await map.set('limit', 1, { expiresMs: 86_400_000 })
-    await button('Delete limit').waitFor()
-    await field('Key').fill('limit')
+    await button('Change limit').click()
+    await field('Expires').fill('')
     await field('Value').fill('2')
     await button('Save').click()
     await shows(page, 'Maps', 'would never expire')

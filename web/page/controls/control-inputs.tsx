@@ -1,7 +1,7 @@
 // The elements with which a user changes a value.
 
 import type { VNode } from 'preact'
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Control, ControlOption, ControlValue, NumberInput } from '../../shared/controls.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import { Checkboxes } from '../fields/checkboxes.tsx'
@@ -23,6 +23,8 @@ export interface InputProps {
   /** The real state. Undefined if the node has not set the value. */
   readonly row: (Pick<ValueRow, 'text' | 'number'> & ShownFormat) | undefined
   readonly isBusy: boolean
+  /** Only people change a setting, so a typed entry must not undo a change that came meanwhile. */
+  readonly isSetting?: boolean
   readonly send: (...args: ControlValue[]) => void
 }
 
@@ -209,9 +211,22 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
     setSent(undefined)
   }, [present])
 
+  // The value that the user saw when they began to type, or that their own save has caused.
+  const seen = useRef(present)
+  if (typed === undefined || props.isBusy) seen.current = present
+
   const submit = (event: Event): void => {
     event.preventDefault()
     const field = (event.currentTarget as HTMLFormElement).elements[0] as HTMLInputElement
+    if (props.isSetting && seen.current !== present) {
+      seen.current = present
+      field.setCustomValidity(
+        `This has changed meanwhile to ${stateOf(props)}. To replace that, type your entry again.`,
+      )
+      field.reportValidity()
+      return
+    }
+
     setSent(typed)
     if (range === undefined) {
       const text = typed ?? present

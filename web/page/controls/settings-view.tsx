@@ -176,6 +176,7 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
             control={{ title, unit, input, value }}
             row={value === undefined ? undefined : { text: String(value), number, isNumber, unit }}
             isBusy={isBusy}
+            isSetting
             send={send}
           />
         ) : (

@@ -10,7 +10,15 @@ import { jsonWordOf, questionAbout } from '../fields/number-texts.ts'
 import type { PageState } from '../page-state.ts'
 import { label, localized, plain } from '../text-formatting.ts'
 import { type KeyChange, KeyChanges } from './map-changes.ts'
-import { doubtsOf, listNodes, type Outcome, objectionsOf, refusalOf, write } from './map-saving.ts'
+import {
+  awaitHolders,
+  doubtsOf,
+  listNodes,
+  type Outcome,
+  objectionsOf,
+  refusalOf,
+  write,
+} from './map-saving.ts'
 import type { DeclaredSettings } from './map-settings.ts'
 
 /** A stored entry, or a setting that is not set. */
@@ -26,6 +34,11 @@ interface Draft {
   readonly expires: string
   /** The row that was copied into the form. */
   readonly taken?: Row
+  /**
+   * By key, the version that the form was opened with, or has written since. The form takes any
+   * other key for a new one.
+   */
+  readonly versions: Map<string, number>
 }
 
 /** A draft with what is known about its key. */
@@ -58,11 +71,14 @@ export interface Editor extends Change {
 
 /** A number within a duration. */
 const AMOUNT = /[\d.,]+/g
-const EMPTY: Draft = { key: '', text: '', edits: new Map(), expires: '' }
+
+function emptyDraft(): Draft {
+  return { key: '', text: '', edits: new Map(), expires: '', versions: new Map() }
+}
 
 export function useEditor(map: EditedMap): Editor {
   const { copy, settings } = map
-  const [draft, setDraft] = useState(EMPTY)
+  const [draft, setDraft] = useState(emptyDraft)
   const [, redraw] = useState({})
   const [started] = useState(() => new KeyChanges(() => redraw({})))
   useLayoutEffect(() => {
@@ -86,7 +102,7 @@ export function useEditor(map: EditedMap): Editor {
   const save = (event: Event): void => {
     event.preventDefault()
     const isInRow = change.filled && draft.taken?.key === change.key
-    const next = isInRow ? { ...draft, edits: EMPTY.edits } : EMPTY
+    const next = isInRow ? { ...draft, edits: new Map() } : emptyDraft()
     const onWritten = (): void => setDraft((present) => (present === draft ? next : present))
     started.start(change.key, draft, () =>
       saveChange(map, change, outcome?.kind === 'doubt', onWritten),
@@ -109,11 +125,21 @@ export function useEditor(map: EditedMap): Editor {
     const { key, value, expiresInMs } = row
     const expires = expiresInMs === undefined ? '' : `${Math.ceil(expiresInMs / 1_000)}s`
     const text = typeof value === 'number' ? localized(value) : textOf(value)
-    replace({ ...EMPTY, key, text, expires, taken: { ...row } })
+    const versions = new Map([[key, seenVersion(copy, key)]])
+    replace({ key, text, edits: new Map(), expires, taken: { ...row }, versions })
   }
 
   const edit = (changes: Partial<Draft>): void => replace({ ...draft, ...changes })
-  return { ...change, outcome, others, edit, save, remove, take, clear: () => replace(EMPTY) }
+  return {
+    ...change,
+    outcome,
+    others,
+    edit,
+    save,
+    remove,
+    take,
+    clear: () => replace(emptyDraft()),
+  }
 }
 
 function changeOf({ copy, stranded, settings }: EditedMap, draft: Draft): Change {
@@ -123,7 +149,9 @@ function changeOf({ copy, stranded, settings }: EditedMap, draft: Draft): Change
   const previous = copy.get(key) ?? stranded.find((entry) => entry.key === key)
 
   const setting = settings.get(key)
-  const present = previous === undefined ? setting?.default : previous.value
+  // The inputs keep their texts if the key is deleted while the form is open.
+  const row = previous ?? (key === draft.taken?.key ? draft.taken : undefined)
+  const present = row === undefined ? setting?.default : row.value
   const hasInputs =
     setting !== undefined && (setting.field.kind !== 'other' || setting.field.options)
   return {
@@ -139,6 +167,15 @@ function seenVersion(copy: MapCopy, key: string): number {
   return copy.get(key)?.writtenAt ?? 0
 }
 
+/** Why saving would undo what somebody else has done. */
+function conflictOf(copy: MapCopy, { versions }: Draft, key: string): string | undefined {
+  const version = seenVersion(copy, key)
+  if (version === (versions.get(key) ?? 0)) return undefined
+  if (!versions.has(key)) return 'this key exists already. Press Change in its row'
+  if (version !== 0) return 'this has changed meanwhile. Press Change to start from its new value'
+  return 'this has changed meanwhile: it was deleted, or has expired. To add it again, press Close first'
+}
+
 /** Asks the holders first, and writes only if nothing is in doubt or the user has confirmed it. */
 async function saveChange(
   { pageState, copy, settings }: EditedMap,
@@ -146,6 +183,9 @@ async function saveChange(
   isConfirmed: boolean,
   onWritten: () => void,
 ): Promise<Outcome> {
+  const conflict = conflictOf(copy, draft, key)
+  if (conflict !== undefined) return { kind: 'failed', text: `Not saved: ${conflict}.` }
+
   const word = filled === undefined ? jsonWordOf(draft.text) : filled.word
   if (word === undefined) return { kind: 'failed', text: 'Nothing was changed.' }
   const numbers = [...(filled ? [] : [draft.text]), ...(draft.expires.match(AMOUNT) ?? [])]
@@ -181,7 +221,9 @@ async function saveChange(
     typed.expiresMs ?? (previous?.expiresInMs === undefined ? undefined : 'Infinity')
   const command = { mapSet: copy.name, ...entry, expiresMs, replaces }
   const verb = objections.length > 0 || isExplained ? 'stored' : 'saved'
-  const { kind, text } = await write(copy, command, `${label(settings.titleOf(key))} is ${verb}`)
+  await copy.change(command)
+  draft.versions.set(key, seenVersion(copy, key))
+  const { kind, text } = await awaitHolders(copy, `${label(settings.titleOf(key))} is ${verb}`)
   onWritten()
   if (check.unknown.length > 0) {
     objections.push(`${listNodes(check.unknown)} could not be asked, and may ignore it.`)

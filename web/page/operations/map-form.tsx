@@ -57,7 +57,7 @@ export function EntryForm(props: FormProps): VNode {
         >
           {outcome?.kind === 'doubt' ? 'Save anyway' : 'Save'}
         </button>
-        {props.isInRow && (
+        {draft.taken && (
           <button type="button" onClick={close}>
             Close
           </button>

@@ -42,9 +42,13 @@ export function listNodes(names: readonly string[]): string {
   return names.length > 5 ? counted(names.length, 'node') : names.join(', ')
 }
 
-/** Writes a change, and reports whether all nodes that store the map have saved it. */
 export async function write(copy: MapCopy, command: TabLine, done: string): Promise<Outcome> {
   await copy.change(command)
+  return await awaitHolders(copy, done)
+}
+
+/** Reports whether all nodes that store the map have saved the changes so far. */
+export async function awaitHolders(copy: MapCopy, done: string): Promise<Outcome> {
   try {
     await copy.change({ mapSynced: copy.name, timeoutMs: CONFIRM_MS })
     return { kind: 'done', text: `${done} on ${listNodes(copy.status?.holders ?? [])}.` }

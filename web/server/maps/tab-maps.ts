@@ -193,5 +193,5 @@ export class TabMaps {
 /** A change that a slow link has held up must not overwrite a later one. */
 function checkUnchanged(log: ChangeLog, { fields: { key, replaces } }: Command): void {
   if (replaces === undefined || replaces === log.versionOf(key as string)) return
-  throw new UsageError('the value has changed in the meantime. Check it, and try again.')
+  throw new UsageError('this has changed meanwhile. Check it, and try again.')
 }

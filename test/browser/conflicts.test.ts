@@ -1,0 +1,90 @@
+/** Forms that are open while somebody else changes their key. */
+
+import t from 'tap'
+import { z } from 'zod'
+import { openMap } from '../../src/libraries/maps/index.ts'
+import { openSite, shows, type } from '../support/browser.ts'
+import { newFolder } from '../support/folders.ts'
+import { eventually } from '../support/heard.ts'
+import { createNodes } from '../support/nodes.ts'
+
+const keys = {
+  greeting: z.string().default('Hello'),
+  'card/*': z.object({ name: z.string(), room: z.string() }),
+}
+const ADA = { name: 'Ada', room: 'lab' }
+
+t.test('a form does not undo what somebody else did', async (t) => {
+  const { server, open, beaconPort } = await openSite(t)
+  const [{ lyre }] = await createNodes(t, ['door'], { beaconPort, state: newFolder(t) })
+  const map = await openMap(lyre, 'settings', { keys, defaults: true, findMs: 0 })
+  const page = await open(server.url)
+  const button = (name) => page.getByRole('button', { name, exact: true })
+  const field = (name) => page.getByRole('textbox', { name, exact: true })
+  const openCard = async (key) => {
+    await map.set(key, ADA)
+    await button(`Change ${key}`).click()
+  }
+
+  await t.test('a setting that changes during typing is replaced only on purpose', async (t) => {
+    await field('greeting').fill('Welcome')
+    await map.set('greeting', 'Closed')
+    await shows(page, 'Settings', 'greeting Closed')
+    await button('Set').click()
+    const message = await field('greeting').evaluate((input) => input.validationMessage)
+    t.match(message, 'changed meanwhile to Closed')
+    await type(page, 'greeting', 'Open')
+    await eventually('it is saved', () => map.get('greeting') === 'Open')
+  })
+
+  await button('Operate').click()
+  await page.getByRole('button', { name: /^Maps/ }).click()
+  await page.locator('summary', { hasText: 'settings on' }).click()
+
+  await t.test('a deleted key stays deleted, until it is added as a new one', async (t) => {
+    await openCard('card/17')
+    await map.delete('card/17')
+    await button('Change card/17').waitFor({ state: 'detached' })
+    await type(page, 'room', 'hall')
+    await shows(page, 'Maps', 'this has changed meanwhile: it was deleted')
+    t.equal(map.get('card/17'), undefined)
+
+    await button('Close').click()
+    await field('Key').fill('card/17')
+    await field('name').fill('Bob')
+    await type(page, 'room', 'hall')
+    await shows(page, 'Maps', 'card/17 is saved')
+  })
+
+  await t.test('a new key does not replace one that exists', async (t) => {
+    await field('Key').fill('card/17')
+    await type(page, 'name', 'Eve')
+    await shows(page, 'Maps', 'this key exists already')
+    t.equal(map.get('card/17').name, 'Bob')
+  })
+
+  await t.test('a changed key is saved only from its new value, and then again', async (t) => {
+    await openCard('card/18')
+    await field('room').fill('hall')
+    await map.set('card/18', { ...ADA, room: 'vault' })
+    await shows(page, 'Maps', 'room: vault')
+    await button('Save').click()
+    await shows(page, 'Maps', 'this has changed meanwhile')
+    t.equal(map.get('card/18').room, 'vault')
+
+    await button('Change card/18').click()
+    for (const room of ['hall', 'yard']) {
+      await type(page, 'room', room)
+      await shows(page, 'Maps', new RegExp(`room: ${room}.*card/18 is saved`))
+    }
+  })
+
+  await t.test('an expired key stays expired', async (t) => {
+    await map.set('card/19', ADA, { expiresMs: 5_000 })
+    await button('Change card/19').click()
+    await button('Change card/19').waitFor({ state: 'detached' })
+    await button('Save').click()
+    await shows(page, 'Maps', 'has expired')
+    t.equal(map.get('card/19'), undefined)
+  })
+})
