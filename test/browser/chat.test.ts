@@ -1,6 +1,7 @@
 /** The chat of the page, when its tab or its server goes away. */
 
 import t from 'tap'
+import { text } from '../../src/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { openSite, shows, type, unfolded } from '../support/browser.ts'
 
@@ -45,6 +46,29 @@ t.test('a line to a node that has left is marked as not sent', async (t) => {
   await shows(page, 'Events', 'ada left')
   await type(page, 'Message', 'still there?')
   await t.resolves(shows(page, 'Chat', 'Not sent: ada is not here'))
+})
+
+t.test('private text never reaches the room, also after a reload', async (t) => {
+  const { ada, server, open } = await openSite(t)
+  ada.lyre.join('CHAT')
+  const page = await open(unfolded(server.url))
+  const next = async (kind) => text((await ada.next(kind, 'bob')).content)
+  await type(page, 'Your name', 'bob')
+  await type(page, 'Message', 'hello')
+  t.equal(await next('shout'), 'hello')
+
+  await type(page, 'Message', '/msg ada first')
+  t.equal(await next('whisper'), 'first')
+  await type(page, 'Message', '/query ada second')
+  await shows(page, 'Chat', 'Not sent: this chat has only')
+  t.equal(await page.getByRole('textbox', { name: 'Message' }).inputValue(), '/query ada second')
+
+  await page.getByRole('button', { name: /^ada/ }).click()
+  await page.getByRole('button', { name: 'Write to it' }).click()
+  await page.reload()
+  await type(page, 'Message', 'third')
+  t.equal(await next('whisper'), 'third')
+  t.equal(ada.story.filter((line) => line.startsWith('shout')).length, 1)
 })
 
 t.test('a page that takes no peers offers no chat', async (t) => {

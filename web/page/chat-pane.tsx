@@ -22,8 +22,11 @@ export function ChatPane(props: ChatProps): VNode {
     input.focus()
     if (typed === '' || chat.isJoining) return
 
-    input.value = ''
-    void (chat.lyre ? chat.send(typed) : chat.join(typed, firstRoom))
+    // A refused line stays in the field, so that the user can correct it.
+    if (chat.lyre === undefined) {
+      input.value = ''
+      void chat.join(typed, firstRoom)
+    } else if (chat.submit(typed)) input.value = ''
     document.querySelector('.conversation')?.scrollTo(0, 0)
   }
 

@@ -6,6 +6,7 @@ import { text } from '../../src/node/reporting/events.ts'
 import type * as client from '../client/index.ts'
 import type { BrowserLyre, Peer } from '../client/index.ts'
 import { storageKey } from '../client/server-url-and-token.ts'
+import { type Recipient, readLine } from './chat-commands.ts'
 import { importScript } from './import-script.ts'
 import { label, plain } from './text-formatting.ts'
 
@@ -35,7 +36,7 @@ export class ChatSession {
   readonly lines: ChatLine[] = []
   room = ''
   /** The recipient, while the user writes to a single peer. */
-  partner: Pick<Peer, 'uuid' | 'name'> | undefined
+  partner: Recipient | undefined
   unread = 0
   isJoining = false
   error = ''
@@ -44,8 +45,9 @@ export class ChatSession {
 
   constructor(update: () => void) {
     this.#update = update
-    const [name, room] =
+    const [name, room, partner] =
       remembered((storage) => JSON.parse(storage.getItem(STORAGE_KEY) ?? '[]')) ?? []
+    this.partner = partner ?? undefined
     if (name !== undefined) void this.join(name, room)
   }
 
@@ -82,8 +84,19 @@ export class ChatSession {
     this.#change({ partner })
   }
 
-  async send(message: string): Promise<void> {
-    const { lyre, partner, room } = this
+  /** @returns false if the line is refused. */
+  submit(typed: string): boolean {
+    const line = readLine(typed, this.lyre?.peers() ?? [])
+    if ('refusal' in line) {
+      this.#add({ kind: 'notice', text: `Not sent: ${line.refusal}` })
+      return false
+    }
+    void this.#send(line.text, line.to ?? this.partner)
+    return true
+  }
+
+  async #send(message: string, partner: Recipient | undefined): Promise<void> {
+    const { lyre, room } = this
     const where = partner ? `only to ${label(partner.name)}` : label(room)
     const line = this.#add({ kind: 'own', who: 'You', where, text: message, problem: 'Sending…' })
     try {
@@ -144,10 +157,10 @@ export class ChatSession {
   }
 
   #change(changes: Partial<ChatSession>): void {
-    const { lyre, room, isJoining } = Object.assign(this, changes)
+    const { lyre, room, partner, isJoining } = Object.assign(this, changes)
     if (!isJoining)
       remembered((storage) =>
-        storage.setItem(STORAGE_KEY, JSON.stringify(lyre ? [lyre.name, room] : [])),
+        storage.setItem(STORAGE_KEY, JSON.stringify(lyre ? [lyre.name, room, partner] : [])),
       )
     this.#update()
   }
