@@ -89,6 +89,11 @@ export class PageState {
     return this.#large.matches || this.pane === this.middle ? this.middle : undefined
   }
 
+  /** The time of the view model. It goes on while no view model arrives. */
+  get serverNow(): number {
+    return Date.now() - this.clockOffsetMs
+  }
+
   /** Whether the page offers the History view. */
   get hasHistory(): boolean {
     return this.viewModel?.canAct === true && Boolean(this.viewModel.archives?.length)

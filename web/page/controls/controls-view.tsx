@@ -117,7 +117,7 @@ function obstacleOf({ pageState, program: { node }, control }: ControlProps): st
   const name = label(control.call)
   if (!pageState.viewModel?.canAct) return 'This page only shows.'
   if (!pageState.isConnected) return 'No connection to the server.'
-  if (node.condition === 'gone' || node.condition === 'silent') return 'The device is away.'
+  if (node.condition !== 'here') return 'The device is away.'
   if (!control.isAllowed) return `This page lacks the right to call ${name}.`
   if (!control.target) return `The device does not offer ${name}.`
   return undefined

@@ -88,9 +88,12 @@ async function save(copy: MapCopy, key: string, value: unknown): Promise<Outcome
 
   const command = { mapCheck: copy.name, entries: [entry], timeoutMs: START_MS }
   const asked = copy.ask<KeysCheck>(command, false)
+  // The check may wait behind others for a holder, so a late answer is no fault of the server.
+  const late = (): Error =>
+    new Error(`no answer from ${listNodes(copy.status?.holders ?? [])} has arrived. Try again.`)
   // Nothing is written yet, so a timeout leaves no doubt, and a late answer changes nothing.
-  const check = await replyWithin(asked, START_MS + BEAT_MS, (text) => new Error(text)).catch(
-    ({ message }: Error) => Promise.reject(new Error(message)),
+  const check = await replyWithin(asked, START_MS + BEAT_MS, late).catch(({ message }: Error) =>
+    Promise.reject(new Error(message)),
   )
   const refusal = refusalOf(check)
   if (refusal !== undefined) return refusal

@@ -8,6 +8,7 @@ import { inputOf } from '../../shared/control-kinds.ts'
 import type { ControlValue } from '../../shared/controls.ts'
 import type { Overview } from '../../shared/operations.ts'
 import { groupBy } from '../group-by.ts'
+import { isQuiet } from '../node-conditions.ts'
 import { useCopy, useRefused } from '../operations/map-hooks.ts'
 import { Icon, type PaneProps } from '../shared-components.tsx'
 import { formatted, label, plain } from '../text-formatting.ts'
@@ -226,8 +227,13 @@ function wordsOf(value: unknown, field: Field): string {
 }
 
 /** Why the control is disabled. */
-function obstacleOf({ pageState, copy, setting }: RowProps): string | undefined {
+function obstacleOf({ pageState, viewModel, copy, setting }: RowProps): string | undefined {
   if (!pageState.isConnected) return 'No connection to the server.'
   if (!setting.hasProgram) return 'Its program is away.'
+  // A save needs the answer of each holder.
+  const quiet = viewModel.nodes.find(
+    (node) => isQuiet(node) && copy.status?.holders.includes(node.name),
+  )
+  if (quiet !== undefined) return `${label(quiet.name)} does not answer.`
   return copy.status?.isCaughtUp ? undefined : 'Looking…'
 }

@@ -42,7 +42,9 @@ export function useRefused(copy: MapCopy, declared: readonly string[]): readonly
     let isCurrent = true
     const ask = async (entries: typeof stored): Promise<string[]> => {
       if (entries.length === 0 || !isCurrent) return []
-      const { refusals } = await copy.ask<KeysCheck>({ mapCheck: copy.name, entries }, false)
+      // Checks run one at a time, so this one must not wait long for a silent holder.
+      const command = { mapCheck: copy.name, entries, timeoutMs: RECHECK_MS }
+      const { refusals } = await copy.ask<KeysCheck>(command, false)
       // Each holder names only its first refusal.
       const keys = refusals.map(({ key }) => key)
       const rest = entries.filter(({ key }) => !keys.includes(key))

@@ -7,22 +7,23 @@ import { label, plain } from '../text-formatting.ts'
 import type { Reading } from './cards.ts'
 import { forPeople } from './rounding.ts'
 
-/** An older reading shows its age. */
+/** An older reading shows its age, even if its node is here. */
 const FRESH_MS = 60_000
 /** A value with more characters gets a smaller font. */
 const SHORT_VALUE = 9
 
 export function CardReading(props: PaneProps & Reading): VNode {
-  const { pageState, viewModel, row, title } = props
+  const { pageState, viewModel, row, node, title } = props
   const { plots, sparklines } = pageState
-  const ageMs = viewModel.now - row.setAt
+  const isStale = node.condition !== 'here' || !pageState.isConnected
+  const ageMs = (pageState.isConnected ? viewModel.now : pageState.serverNow) - row.setAt
   const [value, unit] = forPeople(row)
-  const kind = value.length > SHORT_VALUE ? 'reading long' : 'reading'
+  const kind = `reading ${value.length > SHORT_VALUE ? 'long' : ''} ${isStale ? 'old' : ''}`
   const content = (
     <>
       <small class="key" title={label(row.key, 700)}>
         {title === row.key ? <Clipped text={label(title, 700)} /> : <bdi>{label(title, 120)}</bdi>}
-        {ageMs > FRESH_MS && <span>{formatCompactAge(ageMs)} ago</span>}
+        {(isStale || ageMs > FRESH_MS) && <span>{formatCompactAge(ageMs)} ago</span>}
       </small>{' '}
       <b title={plain(row.text)}>
         <bdi>

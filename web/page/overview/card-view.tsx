@@ -4,6 +4,7 @@ import type { VNode } from 'preact'
 import { formatCompactAge } from '../../../src/base/durations.ts'
 import type { ViewNode } from '../../shared/view-model.ts'
 import { Controls } from '../controls/controls-loader.tsx'
+import { isQuiet } from '../node-conditions.ts'
 import { operatorOf } from '../operations/operations-state.ts'
 import { Clipped, Dot, Icon, type PaneProps, Unbroken } from '../shared-components.tsx'
 import { CONDITIONS, counted, label, plain, rolesOf } from '../text-formatting.ts'
@@ -20,17 +21,13 @@ type CardProps = PaneProps & { readonly card: Card }
 export function CardView(props: CardProps): VNode {
   const { pageState, viewModel, card } = props
   const { name, machine, programs, gone, readings, hiddenCount, troubles } = card
-  const isDead = programs.every(({ node }) => node.death)
   const showAll = (): void => {
     pageState.table.filter = name
     pageState.change({ pane: 'values' })
   }
 
   return (
-    <li
-      class={`card ${troubles[0] ? `is-${troubles[0].kind}` : ''} ${isDead ? 'dead' : ''}`}
-      tabIndex={-1}
-    >
+    <li class={`card ${troubles[0] ? `is-${troubles[0].kind}` : ''}`} tabIndex={-1}>
       <Heading {...props} />
       {readings.length > 0 && (
         <div class="readings">
@@ -89,6 +86,8 @@ function Heading({
   const noun = worst?.kind === 'bad' ? 'problem' : 'warning'
   const count = troubles.filter(({ kind }) => kind === worst?.kind).length
   const alarms = troubles.filter(({ isAlarm }) => isAlarm)
+  const state =
+    absenceOf(condition, programs) ?? (worst && alarms.length === 0 && counted(count, noun))
 
   return (
     <div class="heading">
@@ -102,13 +101,21 @@ function Heading({
         )}
       </h3>
       {alarms.length > 0 && <Alarms alarms={alarms} cardName={name} />}
-      {alarms.length === 0 && (worst || condition !== 'here') && (
-        <span class="severity">
-          {condition === 'here' ? counted(count, noun) : CONDITIONS[condition]}
-        </span>
-      )}
+      {state && <span class="severity">{state}</span>}
     </div>
   )
+}
+
+/** @param condition that of the card's best program. */
+function absenceOf(
+  condition: ViewNode['condition'],
+  programs: readonly Program[],
+): string | undefined {
+  const quiet = programs.filter(({ node }) => isQuiet(node))
+  if (quiet.length === 0) return condition === 'here' ? undefined : CONDITIONS[condition]
+  if (condition !== 'here') return CONDITIONS.silent
+  const who = quiet.length === 1 ? label(shortNameOf(quiet[0]!.node), 12) : quiet.length
+  return `${who} ${CONDITIONS.silent}`
 }
 
 /** They share the line of the heading, so that no control moves under a finger. */

@@ -15,6 +15,7 @@ const RESTART_MS = 5_000
 
 export interface Reading {
   readonly row: ValueRow
+  readonly node: ViewNode
   /** No other reading of its card has the same. */
   readonly title: string
 }
@@ -101,7 +102,9 @@ function cardOf(
 
   const titleOf = distinctTitles(present)
   const readings = present.flatMap((program) =>
-    program.readings.slice(0, READINGS_MAX).map((row) => ({ row, title: titleOf(program, row) })),
+    program.readings
+      .slice(0, READINGS_MAX)
+      .map((row) => ({ row, node: program.node, title: titleOf(program, row) })),
   )
   const programs = present.map((program) => ({
     ...program,

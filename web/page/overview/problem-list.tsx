@@ -3,6 +3,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { formatCompactAge } from '../../../src/base/durations.ts'
+import { isQuiet } from '../node-conditions.ts'
 import { operatorOf } from '../operations/operations-state.ts'
 import { Icon, type PaneProps, Unbroken } from '../shared-components.tsx'
 import { counted, dayTime, label, plain } from '../text-formatting.ts'
@@ -62,7 +63,13 @@ export function verdictOf({
       `${counted(troubles.length, 'thing')} ${troubles.length === 1 ? 'needs' : 'need'} attention`,
     ]
   const isPending = viewModel.statuses?.some(({ state }) => state === 'pending')
-  if (isPending || viewModel.answers?.isEarly || operatorOf(pageState).overview?.isEarly !== false)
+  const isAwaited = viewModel.nodes.some((node) => node.kind !== 'browser' && isQuiet(node))
+  if (
+    isPending ||
+    isAwaited ||
+    viewModel.answers?.isEarly ||
+    operatorOf(pageState).overview?.isEarly !== false
+  )
     return ['open', 'Asking the nodes…']
   return viewModel.nodes.length === 1
     ? ['open', 'No other node is here yet']

@@ -5,7 +5,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
 import { load } from '../lazy-scripts.ts'
 import { Clipped, IconButton, type PaneProps, Quantity } from '../shared-components.tsx'
-import { counted, dayTime, label, NO_READING, plain } from '../text-formatting.ts'
+import { CONDITIONS, counted, dayTime, label, NO_READING, plain } from '../text-formatting.ts'
 import { AllLines, ChartBox, colourOf, Legend, SHORT_LEGEND } from './plot-parts.tsx'
 import type { Plot } from './plots.ts'
 
@@ -62,7 +62,8 @@ export function PlotCard({
   }
 
   const textOf = (row: ValueRow, index: number): string => {
-    if (pointed === undefined) return table.nodes.get(row.node)?.death ? 'gone' : row.text
+    const { condition = 'here' } = table.nodes.get(row.node) ?? {}
+    if (pointed === undefined) return condition === 'here' ? row.text : CONDITIONS[condition]
     const number = lines[index]?.[pointed] ?? null
     return number === null ? NO_READING : (states?.[number] ?? String(number))
   }

@@ -97,7 +97,11 @@ export function ValueRows(props: RowsProps): VNode {
             <tr
               key={row.id}
               aria-rowindex={first + index + 2}
-              class={table.nodes.get(row.node)?.death && 'dead'}
+              class={
+                table.nodes.get(row.node)?.condition === 'here' && pageState.isConnected
+                  ? undefined
+                  : 'old'
+              }
               onFocusIn={() => row.id !== current?.id && setCurrent({ id: row.id })}
             >
               <Cells {...props} row={row} tabIndex={row === tabStop ? 0 : -1} />
