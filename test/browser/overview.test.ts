@@ -6,6 +6,7 @@ import { whileLeader } from '../../src/libraries/leaders/index.ts'
 import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'
+import { startCommand } from '../support/command.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
 
@@ -109,6 +110,54 @@ t.test('an alarm leads the line at the top, and a tap there goes to its card', a
   await page.getByRole('button', { name: 'ada: is too humid · 1 more' }).click()
   await page.locator('.card.is-bad:focus', { hasText: /is too humid.*71\.03(?!\d)/ }).waitFor()
   t.equal(await depthOfReading(), depth, 'nothing moves under a finger')
+  t.same(await barriersOf(page), [])
+})
+
+t.test('all tabs count a dismissed problem, and a person can bring it back', async (t) => {
+  const { server, open, flags } = await openSite(t)
+  const probe = startCommand(t, ['set', 'level', '7', '--name', 'probe', ...flags])
+  const page = await open(server.url)
+  await shows(page, 'Overview', 'level 7')
+  probe.process.kill('SIGKILL')
+  await page.getByRole('button', { name: 'Dismiss probe' }).click()
+
+  const other = await open(server.url)
+  await other.getByRole('banner').getByRole('button', { name: '1 problem dismissed' }).click()
+  await shows(other, 'What is wrong', /No new problem.*1 problem dismissed: probe/)
+  t.equal(await other.locator('.reading').count(), 0)
+  t.same(await barriersOf(other), [])
+
+  await other.getByRole('button', { name: 'Bring back' }).click()
+  await t.resolves(shows(other, 'Overview', /probe is gone.*level.*7/))
+})
+
+t.test('a phone counts further alarms, and a tap shows their whole texts', async (t) => {
+  const { host, ada, server, open } = await openSite(t)
+  ada.lyre.set('humidity', 71)
+  for (const what of ['humid', 'warm', 'dark']) {
+    const text = `has been too ${what} for an hour, so call the gardener and open the north door`
+    host.lyre.report(`too-${what}`, text, { subject: 'ada' })
+  }
+  const page = await open(server.url)
+  await page.setViewportSize({ width: 320, height: 640 })
+  const isWhole = (locator) =>
+    locator.evaluate((it) => {
+      const inner = it.getBoundingClientRect()
+      const outer = it.closest('button').getBoundingClientRect()
+      const isCut = it.scrollWidth > it.clientWidth || it.scrollHeight > it.clientHeight + 2
+      return !isCut && inner.right <= Math.min(outer.right + 1, innerWidth)
+    })
+
+  const more = page.getByRole('banner').getByText('2 more')
+  t.ok(await isWhole(more))
+  await more.click()
+  await page.locator('.verdict:focus').waitFor()
+
+  const texts = page.locator('.alarm .texts')
+  t.same([await isWhole(page.getByText('+2')), await isWhole(texts)], [true, false])
+  await texts.click()
+  await page.locator('.alarm[aria-expanded=true]').waitFor()
+  t.ok(await isWhole(texts))
   t.same(await barriersOf(page), [])
 })
 

@@ -118,6 +118,13 @@ t.test('a crash that all peers report is one line, which a person can dismiss', 
   for (const each of [view, laterView])
     each.dismiss(troublesOf(each.viewModel({}), undefined)[0].dismissal)
   t.same(both(), [[], []])
+
+  for (const each of [view, laterView]) {
+    t.strictSame(each.viewModel({}).dismissed, ['ada'])
+    each.restoreDismissed()
+    t.strictSame(each.viewModel({}).dismissed, [])
+  }
+  t.same(both(), [['ada is gone, and did not say goodbye'], ['ada']])
 })
 
 /** Starts a node that has a state folder on a machine of its own. */
@@ -160,6 +167,15 @@ t.test('a namesake does not hide a node that died before the server started', as
     0: { kind: 'bad', who: 'bed', text: /^has fallen silent/ },
     length: 1,
   })
+})
+
+t.test('a dismissed node that returns is no dismissed problem any more', async (t) => {
+  const { simulation, view } = await watch(t)
+  simulation.crash(await install(simulation, 'pump'), { by: 'power' })
+  await simulation.run(60_000)
+  view.dismiss('*')
+  await install(simulation, 'pump')
+  t.strictSame(view.viewModel({}).dismissed, [])
 })
 
 t.test('a dismissal hides one absence of a node, and not the next one', async (t) => {
@@ -232,6 +248,7 @@ t.test('nodes have their devices, and a device without a node is wrong', async (
     [],
     'the page keeps a part that a scene leaves out',
   )
+  t.strictSame(view.viewModel({}).dismissed, ['shed'])
 
   await laptop.start()
   await simulation.runUntil(devices(laptop).revoke('door'))

@@ -166,6 +166,10 @@ export class PageState {
     if (node === this.node) this.choose(undefined)
   }
 
+  restoreDismissed(): void {
+    this.request({ restoreDismissed: true }).catch(() => {})
+  }
+
   goTo(at: number, isPlaying = false): void {
     this.#wanted = [{ at }]
     this.change({ isPlaying })

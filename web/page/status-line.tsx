@@ -8,10 +8,20 @@ import { troublesOf } from './overview/problems.ts'
 import type { PaneProps } from './shared-components.tsx'
 import { CONDITIONS, counted, label, plain } from './text-formatting.ts'
 
+interface Status {
+  readonly kind: string
+  readonly text: string
+  /** It stays in view if the text is cut off. */
+  readonly rest?: string | undefined
+  readonly isAlarm?: boolean
+  /** The subject of the only alarm. A tap goes to its card, and else to the list. */
+  readonly alarmed?: string | undefined
+}
+
 export function StatusLine(props: PaneProps): VNode {
   const { pageState, viewModel } = props
   const { nodes, run, canAct } = viewModel
-  const [kind, text, alarmed] = statusOf(props)
+  const { kind, text, rest, isAlarm, alarmed } = statusOf(props)
   const open = (): void => {
     pageState.change({ pane: 'overview' })
     requestAnimationFrame(() => {
@@ -30,47 +40,48 @@ export function StatusLine(props: PaneProps): VNode {
         {run || kind === 'good' ? (
           text
         ) : (
-          <button type="button" onClick={open}>
-            {text}
+          <button type="button" class="summary" onClick={open}>
+            <span>{text}</span>
+            {rest && <span class="count">{` · ${rest}`}</span>}
           </button>
         )}
       </p>
       {/* Beside an alarm, the button would seem to confirm it, and would remove its card. */}
-      {alarmed === undefined &&
-        nodes.some(({ death }) => death) &&
-        canAct &&
-        pageState.isConnected && (
-          <button
-            type="button"
-            aria-label="Dismiss all nodes that are gone"
-            onClick={() => pageState.dismiss('*')}
-          >
-            Dismiss
-          </button>
-        )}
+      {!isAlarm && nodes.some(({ death }) => death) && canAct && pageState.isConnected && (
+        <button
+          type="button"
+          aria-label="Dismiss all nodes that are gone"
+          onClick={() => pageState.dismiss('*')}
+        >
+          Dismiss
+        </button>
+      )}
     </div>
   )
 }
 
-/** `alarmed` is the subject of the alarm that leads the text. */
-function statusOf(props: PaneProps): [kind: string, text: string, alarmed?: string] {
+function statusOf(props: PaneProps): Status {
   const { pageState, viewModel } = props
-  if (!pageState.isConnected) return ['warn', 'No connection. Trying again…']
+  if (!pageState.isConnected) return { kind: 'warn', text: 'No connection. Trying again…' }
 
   const all = viewModel.run ? [] : troublesOf(viewModel, operatorOf(pageState).overview)
   const troubles = all.filter(({ kind }) => kind !== 'note')
-  const [worst] = troubles
+  const [worst, next] = troubles
   if (worst !== undefined) {
-    const sentence = `${label(worst.who)}${worst.isQuote ? ':' : ''} ${plain(worst.text, 200)}`
-    const more = troubles.length > 1 ? ` · ${troubles.length - 1} more` : ''
-    if (worst.isAlarm) return [worst.kind, sentence + more, worst.who]
-    return [worst.kind, `${counted(troubles.length, 'problem')} · ${sentence}`]
+    const { kind, who, isAlarm } = worst
+    const text = `${label(who)}${worst.isQuote ? ':' : ''} ${plain(worst.text, 200)}`
+    if (!isAlarm) return { kind, text: `${counted(troubles.length, 'problem')} · ${text}` }
+    const rest = next && `${troubles.length - 1} more`
+    return { kind, text, rest, isAlarm, alarmed: next?.isAlarm ? undefined : who }
   }
 
   const absences = absencesIn(viewModel)
-  if (absences !== '') return ['warn', absences]
-  if (viewModel.run) return ['good', viewModel.run.title]
-  return ['good', verdictOf({ ...props, troubles })[0] === 'good' ? 'All is well' : '']
+  if (absences !== '') return { kind: 'warn', text: absences }
+  if (viewModel.run) return { kind: 'good', text: viewModel.run.title }
+  const { length } = viewModel.dismissed ?? []
+  if (length > 0) return { kind: 'open', text: `${counted(length, 'problem')} dismissed` }
+  const isWell = verdictOf({ ...props, troubles })[0] === 'good'
+  return { kind: 'good', text: isWell ? 'All is well' : '' }
 }
 
 function absencesIn({ nodes }: ViewModel): string {

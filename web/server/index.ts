@@ -44,6 +44,7 @@ export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<We
       lyre,
       viewModel: (query) => view.viewModel(query),
       dismiss: (id) => view.dismiss(id),
+      restoreDismissed: () => view.restoreDismissed(),
       points: (query) => view.points(query),
       close,
     },

@@ -29,6 +29,8 @@ export interface PageSubject {
   viewModel(query: ViewQuery): ViewModel
   /** Removes a node that is gone from the page. */
   dismiss?(id: string): void
+  /** Shows all dismissed problems again. */
+  restoreDismissed?(): void
   /** The history of a row of values. */
   points?(query: PointsQuery): Point[]
   /** Called when the server closes. */
@@ -37,7 +39,7 @@ export interface PageSubject {
 
 /** @throws UsageError if an option is wrong, NetworkError if the address is not available. */
 export async function openServer(subject: PageSubject, options: WebOptions): Promise<WebServer> {
-  const { lyre } = subject
+  const { lyre, dismiss, restoreDismissed, points } = subject
   checkOptions(lyre === undefined ? 'serveRun()' : 'serveWeb()', options)
   const { host = '127.0.0.1', aliases = [], room = 'CHAT', peersMax = 32, cert, certKey } = options
 
@@ -75,8 +77,9 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     lyre,
     peersMax,
     isReadOnly,
-    dismiss: subject.dismiss,
-    points: subject.points,
+    dismiss,
+    restoreDismissed,
+    points,
     viewModel(query) {
       const viewModel = subject.viewModel(query)
       return {
@@ -92,7 +95,6 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     },
   })
 
-  const frameOrigins = (options.frameOrigins ?? []).map((url) => new URL(url).origin)
   const versions = new PageVersions(app)
   const site = {
     tabs,
@@ -101,7 +103,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     token,
     app,
     addresses,
-    frameOrigins,
+    frameOrigins: (options.frameOrigins ?? []).map((url) => new URL(url).origin),
     secrets,
   }
   listener.server.on('request', (request, response) => void answer(site, request, response))

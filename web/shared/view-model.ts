@@ -208,6 +208,8 @@ export interface ViewModel {
    * Send a device's id to dismiss it.
    */
   readonly missingDevices?: readonly ViewDevice[]
+  /** The names of the dead or missing nodes and devices that users have dismissed. */
+  readonly dismissed?: readonly string[]
   /** Which nodes have not answered the server yet. Undefined for a simulated run. */
   readonly answers?: Answers
   readonly nodes: readonly ViewNode[]

@@ -1,6 +1,7 @@
 // The card of a machine, or of a node without one.
 
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import { formatCompactAge } from '../../../src/base/durations.ts'
 import type { ViewNode } from '../../shared/view-model.ts'
 import { Controls } from '../controls/controls-loader.tsx'
@@ -118,24 +119,26 @@ function absenceOf(
   return `${who} ${CONDITIONS.silent}`
 }
 
-/** They share the line of the heading, so that no control moves under a finger. */
+/** They share the line of the heading until a tap, so that no control moves under a finger. */
 function Alarms(props: { readonly alarms: readonly Trouble[]; readonly cardName: string }): VNode {
   const { alarms, cardName } = props
+  const [isOpen, setIsOpen] = useState(false)
   const textOf = ({ who, text }: Trouble): string =>
     plain(who === cardName ? text : `${who.replace(`${cardName}/`, '')}: ${text}`, 1_000)
 
   return (
-    <p class="alarm" title={alarms.map(textOf).join('\n')}>
+    <button type="button" class="alarm" aria-expanded={isOpen} onClick={() => setIsOpen(!isOpen)}>
       <Icon name="alert" />
-      <span>
+      <span class="texts">
         {alarms.map((alarm, index) => (
           <span key={alarm.who + alarm.text} data-alarm={alarm.who}>
-            {index > 0 && ' · '}
+            {index > 0 && !isOpen && ' · '}
             {textOf(alarm)}
           </span>
         ))}
       </span>
-    </p>
+      {alarms.length > 1 && !isOpen && <span class="count">+{alarms.length - 1}</span>}
+    </button>
   )
 }
 

@@ -41,7 +41,25 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
           Show more ({troubles.length - countMax})
         </button>
       )}
+      <Dismissed {...props} />
     </section>
+  )
+}
+
+function Dismissed({ pageState, viewModel: { dismissed = [], canAct } }: PaneProps): VNode | null {
+  if (dismissed.length === 0) return null
+  const names = plain(dismissed.map((name) => label(name)).join(', '), 200)
+  return (
+    <div class="dismissed">
+      <p>
+        {counted(dismissed.length, 'problem')} dismissed: <Unbroken text={names} />
+      </p>
+      {canAct && (
+        <button type="button" class="dismiss" onClick={() => pageState.restoreDismissed()}>
+          Bring back
+        </button>
+      )}
+    </div>
   )
 }
 
@@ -71,6 +89,7 @@ export function verdictOf({
     operatorOf(pageState).overview?.isEarly !== false
   )
     return ['open', 'Asking the nodes…']
+  if (viewModel.dismissed?.length) return ['open', 'No new problem']
   return viewModel.nodes.length === 1
     ? ['open', 'No other node is here yet']
     : ['good', 'Nothing is wrong']

@@ -81,6 +81,7 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   feedHistory: { needed: { feedHistory: objectOf({ needed: { ...RANGE, every: NAME } }) } },
   exportNotes: { needed: { exportNotes: NAME } },
   dismiss: { needed: { dismiss: TEXT } },
+  restoreDismissed: { needed: { restoreDismissed: TRUE } },
   readValue: { needed: { readValue: TEXT, expires: TEXT } },
   mapCheck: MAP_CHECK,
   ...TAB_MAP_CHANGES,
@@ -95,6 +96,8 @@ export interface OperationsOptions {
   readonly descriptions: NodeDescriptions
   /** Removes a node that is gone from the page. `*` removes all of them. */
   readonly dismiss: ((id: string) => void) | undefined
+  /** Shows all dismissed problems again. */
+  readonly restoreDismissed: (() => void) | undefined
   /** The history of a row of values. */
   readonly points: ((query: PointsQuery) => Point[]) | undefined
 }
@@ -112,7 +115,7 @@ export interface TabOperations {
 
 /** @returns a function that gives a new tab its operations. */
 export function createOperations(options: OperationsOptions): () => TabOperations {
-  const { lyre, canAct, downloads, maps, dismiss, points } = options
+  const { lyre, canAct, downloads, maps, dismiss, restoreDismissed, points } = options
   const overviews = new Overviews(lyre, options.descriptions)
   const tails = new FeedTails(lyre)
   const offers = new OfferedFiles(lyre)
@@ -169,6 +172,8 @@ export function createOperations(options: OperationsOptions): () => TabOperation
             .then((listed) =>
               downloads.allow(listed, file as string | undefined, timeZone as string | undefined),
             )
+        case 'restoreDismissed':
+          return restoreDismissed?.()
         default:
           return dismiss?.(value as string)
       }

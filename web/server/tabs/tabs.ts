@@ -39,6 +39,7 @@ export interface TabsOptions extends Pick<TabServices, 'viewModel'> {
   /** Tabs can join, but only to read. */
   readonly isReadOnly?: boolean
   readonly dismiss?: OperationsOptions['dismiss']
+  readonly restoreDismissed?: OperationsOptions['restoreDismissed']
   readonly points?: OperationsOptions['points']
 }
 
@@ -64,6 +65,7 @@ export class Tabs {
     peersMax,
     isReadOnly = false,
     dismiss,
+    restoreDismissed,
     points,
   }: TabsOptions) {
     const downloads = new Downloads(clock)
@@ -97,6 +99,7 @@ export class Tabs {
           maps,
           descriptions,
           dismiss,
+          restoreDismissed,
           points,
         }),
       mustWait: () => {

@@ -28,6 +28,7 @@ import {
   type ViewDetails,
   type ViewEvent,
   type ViewModel,
+  type ViewProblem,
   type ViewQuery,
 } from '../../shared/view-model.ts'
 import { servicesOf } from '../operations/overview.ts'
@@ -120,7 +121,7 @@ export class LiveView {
     this.#lyre = lyre
     this.#nodeTable = new NodeTable(lyre, this.#table)
     this.#missingDevices = new MissingDevices(lyre, (revoked) =>
-      this.#nodeTable.dismissDevices(revoked),
+      this.#nodeTable.forgetDevices(revoked),
     )
     this.#gaps = new Gaps(lyre, this.#table)
     this.#statuses = new Statuses(lyre)
@@ -169,6 +170,12 @@ export class LiveView {
       this.#missingNodeFilter.dismiss(absence, this.#lyre.clock.uptime())
   }
 
+  restoreDismissed(): void {
+    this.#missingDevices.restoreDismissed()
+    this.#nodeTable.restoreDismissed()
+    this.#missingNodeFilter.restoreDismissed()
+  }
+
   points(query: PointsQuery): Point[] {
     this.#gaps.noticeSleep(this.#lyre.clock.uptime())
     return this.#table.points(query)
@@ -188,6 +195,7 @@ export class LiveView {
     if (Math.abs(bootAt - this.#bootAt) > CLOCK_JUMP_MS) this.#bootAt = bootAt
 
     const { statuses, crashes } = this.#statuses.get(now)
+    const reports = this.#missingNodeFilter.select(crashes, this.#nodeTable.absences())
     const answers = this.#syncMonitor.renew()
     const services = listsOf(this.#lyre).peek(() => servicesOf(this.#lyre))
 
@@ -201,7 +209,8 @@ export class LiveView {
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
       archives: readableArchives(this.#lyre, services),
       statuses,
-      crashes: this.#missingNodeFilter.select(crashes, this.#nodeTable.absences()),
+      crashes: reports.open,
+      dismissed: this.#dismissedNames(reports.dismissed),
       failedUpdates: this.#updates.failures(),
       missingDevices: answers.isEarly ? [] : this.#missingDevices.missing(),
       answers,
@@ -226,6 +235,19 @@ export class LiveView {
     }
   }
 
+  /** A machine that is off is one problem, however many programs it has. */
+  #dismissedNames(reports: readonly ViewProblem[]): string[] {
+    const devices = this.#missingDevices.dismissed()
+    const nodes = this.#nodeTable
+      .dismissed()
+      .filter(({ device }) => !devices.some(({ id }) => id === device?.id))
+    const names = [...devices, ...nodes].map(({ name }) => name)
+    return [
+      ...names,
+      ...reports.map(({ subject }) => subject).filter((name) => !names.includes(name)),
+    ]
+  }
+
   #detailsOf(id: string): ViewDetails | null {
     const last = this.#nodeTable.detailsOf(id)
     if (last === undefined) return detailsOf(this.#lyre, id)
@@ -247,7 +269,7 @@ export class LiveView {
     }
     if (event.type === 'exit') {
       this.#nodeTable.handleExit(event.peer, event.cause, now)
-      if (isLockedOut(event.peer, this.#lyre)) this.#nodeTable.dismiss(event.peer.uuid)
+      if (isLockedOut(event.peer, this.#lyre)) this.#nodeTable.forget(event.peer.uuid)
     }
 
     const isShown =

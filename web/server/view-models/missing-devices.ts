@@ -47,6 +47,14 @@ export class MissingDevices {
     }
   }
 
+  dismissed(): ViewDevice[] {
+    return this.#absent().filter(({ id }) => this.#dismissed.has(id))
+  }
+
+  restoreDismissed(): void {
+    this.#dismissed.clear()
+  }
+
   missing(): ViewDevice[] {
     return this.#absent().filter(({ id }) => !this.#dismissed.has(id))
   }

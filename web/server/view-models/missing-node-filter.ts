@@ -34,7 +34,7 @@ interface Span {
  */
 export class MissingNodeFilter {
   /** For each node name, time spans: an absence that began within one of them is dismissed. */
-  readonly #dismissed = new RecentMap<string, readonly Span[]>(DISMISSED_MAX)
+  #dismissed = new RecentMap<string, readonly Span[]>(DISMISSED_MAX)
 
   /** A later absence of the same node is shown again. */
   dismiss({ subjects, enteredAt }: Absence, now: number): void {
@@ -44,23 +44,42 @@ export class MissingNodeFilter {
     }
   }
 
+  restoreDismissed(): void {
+    this.#dismissed = new RecentMap(DISMISSED_MAX)
+  }
+
   /**
-   * The reports to show, one per code and subject.
+   * The reports to show and those that are dismissed, one per code and subject.
    * @param shown the nodes that the page already shows as silent or dead.
    */
-  select(reports: readonly ViewProblem[], shown: readonly Absence[]): ViewProblem[] {
+  select(
+    reports: readonly ViewProblem[],
+    shown: readonly Absence[],
+  ): Record<'open' | 'dismissed', ViewProblem[]> {
     const enteredAts = new Map<string, number>()
     for (const { subjects, enteredAt } of shown) {
       for (const subject of subjects)
         enteredAts.set(subject, Math.min(enteredAt, enteredAts.get(subject) ?? enteredAt))
     }
-    const isHidden = ({ code, subject, beganAt }: ViewProblem): boolean =>
+    const isListed = ({ code, subject, beganAt }: ViewProblem): boolean =>
       code === MISSING &&
-      (beganAt + SLACK_MS >= (enteredAts.get(subject) ?? Number.POSITIVE_INFINITY) ||
-        (this.#dismissed.get(subject) ?? []).some(
-          ({ fromAt, toAt }) => beganAt + SLACK_MS >= fromAt && beganAt - SLACK_MS <= toAt,
-        ))
-    const left = reports.filter((report) => !isHidden(report))
-    return [...new Map(left.map((report) => [`${report.code} ${report.subject}`, report])).values()]
+      beganAt + SLACK_MS >= (enteredAts.get(subject) ?? Number.POSITIVE_INFINITY)
+    const isDismissed = ({ code, subject, beganAt }: ViewProblem): boolean =>
+      code === MISSING &&
+      (this.#dismissed.get(subject) ?? []).some(
+        ({ fromAt, toAt }) => beganAt + SLACK_MS >= fromAt && beganAt - SLACK_MS <= toAt,
+      )
+
+    const unlisted = reports.filter((report) => !isListed(report))
+    return {
+      open: distinct(unlisted.filter((report) => !isDismissed(report))),
+      dismissed: distinct(unlisted.filter(isDismissed)),
+    }
   }
+}
+
+function distinct(reports: readonly ViewProblem[]): ViewProblem[] {
+  return [
+    ...new Map(reports.map((report) => [`${report.code} ${report.subject}`, report])).values(),
+  ]
 }

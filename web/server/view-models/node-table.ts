@@ -62,6 +62,8 @@ interface Dead extends Pick<LiveNode, 'identity' | 'formerMs' | 'has'> {
    * for its next run.
    */
   readonly absence: Absence | undefined
+  /** Set while a user has dismissed the node. It brings its rows back. */
+  restoreRows?: (() => void) | undefined
 }
 
 /**
@@ -87,13 +89,15 @@ export class NodeTable {
     const nodes: ViewNode[] = [
       { id, name, groups, kind: 'host', condition: 'here', ...deviceField(device) },
       ...this.#leaving.flatMap(({ node, at }) => (now - at < LINGER_MS ? node : [])),
-      ...[...this.#dead.values()].flatMap(({ node, absence }) => (absence ? node : [])),
+      ...[...this.#dead.values()].flatMap(({ node, absence, restoreRows }) =>
+        absence && !restoreRows ? node : [],
+      ),
       ...this.#lyre.peers().map(nodeOf),
     ]
     return [...new Map(nodes.map((node) => [node.id, node])).values()]
   }
 
-  /** The programs that the page shows as silent or dead. */
+  /** The programs that the page shows as silent or dead, or counts as dismissed. */
   absences(): Absence[] {
     const silent = this.#lyre.peers().flatMap((peer) => {
       const live = this.#liveNodes.get(peer.uuid)
@@ -175,25 +179,45 @@ export class NodeTable {
       this.#table.hide(peer.uuid)
       this.#leaving = [...this.#leaving.slice(1 - DEAD_MAX), { node, at: now }]
     }
-    if (this.#dead.size > DEAD_MAX) this.dismiss(leastOf([...this.#dead.values()])!.node.id)
+    if (this.#dead.size > DEAD_MAX) this.forget(leastOf([...this.#dead.values()])!.node.id)
   }
 
   /**
-   * Forgets a dead node, or all of them for `*`.
+   * Takes the dead nodes with this id or device id off the page, or all of them for `*`. A node
+   * that has said goodbye is no problem, so it is forgotten. The others can be restored.
    * @returns their absences.
    */
   dismiss(id: string): Absence[] {
-    return (id === '*' ? [...this.#dead.keys()] : [id]).flatMap((each) => {
-      const absence = this.#dead.get(each)?.absence
-      if (this.#dead.delete(each)) this.#table.forget(each)
-      return absence ?? []
-    })
+    const chosen = [...this.#dead.values()].filter(({ node }) =>
+      ['*', node.id, node.device?.id].includes(id),
+    )
+    for (const dead of chosen) {
+      if (dead.node.death?.hasLeft) this.forget(dead.node.id)
+      else dead.restoreRows ??= this.#table.setAside(dead.node.id)
+    }
+    return chosen.flatMap(({ absence }) => absence ?? [])
+  }
+
+  /** The dismissed nodes that have not returned. */
+  dismissed(): ViewNode[] {
+    return [...this.#dead.values()].flatMap(({ node, restoreRows }) => (restoreRows ? node : []))
+  }
+
+  restoreDismissed(): void {
+    for (const dead of this.#dead.values()) {
+      dead.restoreRows?.()
+      dead.restoreRows = undefined
+    }
+  }
+
+  forget(id: string): void {
+    if (this.#dead.delete(id)) this.#table.forget(id)
   }
 
   /** Forgets the dead nodes of these devices. */
-  dismissDevices(ids: ReadonlySet<string>): void {
+  forgetDevices(ids: ReadonlySet<string>): void {
     for (const { node } of [...this.#dead.values()]) {
-      if (node.device !== undefined && ids.has(node.device.id)) this.dismiss(node.id)
+      if (node.device !== undefined && ids.has(node.device.id)) this.forget(node.id)
     }
   }
 

@@ -257,6 +257,15 @@ export class ValueTable {
     this.#trim()
   }
 
+  /** Takes the rows of a node away, as hide() does. The returned function brings them back. */
+  setAside(node: string): () => void {
+    const shown = this.#entriesOf(node).filter(({ id }) => id !== 0)
+    this.hide(node)
+    return () => {
+      for (const entry of shown) if (this.#waiting.has(entry) && !this.isFull) this.#show(entry)
+    }
+  }
+
   forget(node: string): void {
     for (const entry of this.#entriesOf(node)) this.#drop(entry)
     this.#owners.delete(node)
