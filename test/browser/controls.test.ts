@@ -6,6 +6,7 @@ import { typedValues } from '../../src/index.ts'
 import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'
+import { eventually } from '../support/heard.ts'
 
 t.test('a person runs a room on a small screen, with a keyboard', async (t) => {
   const { ada, server, open } = await openSite(t)
@@ -42,6 +43,22 @@ t.test('a person runs a room on a small screen, with a keyboard', async (t) => {
     await lock({ checked: false }).press('Space')
     await shows(page, 'Overview', 'Failed: the door is open')
     t.equal(await lock({}).isChecked(), false)
+  })
+
+  await t.test('the failure clears when the value changes', async () => {
+    let isLocked = false
+    await eventually('it is cleared', async () => {
+      isLocked = !isLocked
+      live.set('locked', isLocked)
+      await lock({ checked: isLocked }).waitFor()
+      return (await page.getByText('Failed: the door is open').count()) === 0
+    })
+  })
+
+  await t.test('the text null is a text, and no missing value', async (t) => {
+    live.set('clue', 'null')
+    await shows(page, 'Overview', 'Clue null')
+    t.equal(await page.getByRole('textbox', { name: 'Clue' }).inputValue(), 'null')
   })
 
   await t.test('a slider returns to what the device has made of it', async (t) => {

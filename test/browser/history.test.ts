@@ -7,6 +7,7 @@ import { openFeed, saveFeed } from '../../src/libraries/feeds/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'
 import { newFolder } from '../support/folders.ts'
+import { eventually } from '../support/heard.ts'
 import { createNodes } from '../support/nodes.ts'
 import { sheetsOf } from '../support/workbooks.ts'
 
@@ -56,6 +57,17 @@ t.test('staff see a month of an archive, and download it', async (t) => {
     await page.getByRole('region', { name: 'Plot of Door' }).locator('.u-over').click()
     await shows(page, 'Plot of Door', /% of entries.*12:00.*hall 1 of 1 entry/s)
     await shows(page, 'What the archive has', 'only 29 with a number in Door')
+  })
+
+  await t.test('a plot follows a change to dark mode', async () => {
+    const picture = () =>
+      page
+        .locator('.chart canvas')
+        .first()
+        .evaluate((it) => it.toDataURL())
+    const light = await picture()
+    await page.emulateMedia({ colorScheme: 'dark' })
+    await eventually('it is drawn again', async () => (await picture()) !== light)
   })
 
   await t.test('a download says what it has', async (t) => {

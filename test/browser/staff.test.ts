@@ -85,6 +85,15 @@ t.test('staff change settings on the overview', async (t) => {
   })
 })
 
+t.test('a page that only shows has the settings disabled, with the reason', async (t) => {
+  const { server, open, beaconPort } = await openSite(t, { readOnly: true })
+  const [{ lyre }] = await createNodes(t, ['door'], { beaconPort, state: newFolder(t) })
+  await openMap(lyre, 'settings', { keys, defaults: true, findMs: 0 })
+  const page = await open(server.url)
+  await shows(page, 'Settings', /code 8351SetThis page only shows/)
+  t.ok(await page.getByRole('textbox', { name: 'code' }).isDisabled())
+})
+
 t.test('a tablet waits for a free place, and loads each new version', async (t) => {
   const app = newFolder(t)
   const deploy = (version) =>

@@ -1,5 +1,6 @@
 /** The view Values in a real browser. */
 
+import { readFile } from 'node:fs/promises'
 import t from 'tap'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'
@@ -50,4 +51,19 @@ t.test('a keyboard goes through a long table and plots a key, and a dead node st
   t.same(await barriersOf(page), [], 'on a phone in the dark')
   await page.getByRole('button', { name: 'Dismiss all' }).click()
   await shows(page, 'Values', 'No value matches')
+})
+
+t.test('the CSV of a plot says that it was thinned, and where', async (t) => {
+  const { host, server, open } = await openSite(t)
+  for (let count = 0; count < 9_500; count++) host.lyre.set('level', count)
+  const page = await open(`${server.url}#view=values&plot=level`)
+  await shows(page, 'Plot of level', 'host 9499')
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByRole('button', { name: 'Save as CSV' }).click(),
+  ])
+  await shows(page, 'Plot of level', 'The file lacks some values')
+  const csv = await readFile(await download.path(), 'utf8')
+  t.match(csv, /unit,thinned\r\n.*,true\r\n/)
+  t.match(csv, /,9499,"",false\r\n$/)
 })

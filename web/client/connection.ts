@@ -17,7 +17,7 @@ import {
 import { SILENCE_MS, type StreamMessage } from './event-reader.ts'
 import { listen } from './event-subscription.ts'
 import { ServerClock } from './server-clock.ts'
-import { findToken, ROOT } from './server-url-and-token.ts'
+import { findToken, handleTokenAccepted, handleTokenRefused, ROOT } from './server-url-and-token.ts'
 import { checkServerVersion } from './server-version.ts'
 
 const COMMANDS_MAX = 100_000
@@ -61,7 +61,7 @@ class TabSession {
 }
 
 export class Connection {
-  readonly #token = findToken()
+  #token = findToken()
   readonly #handlers: ConnectionHandlers
   readonly #closing = new AbortController()
   #session = new TabSession()
@@ -174,10 +174,11 @@ export class Connection {
     this.#resetSilenceTimer()
     const session = this.#session
     if ('stream' in message) {
+      if (this.#stream === '') handleTokenAccepted(this.#token)
       this.#stream = message.stream
       session.clock.sample(message.now ?? 0)
       this.#handlers.status(true, undefined)
-    } else if (!('tab' in message)) this.#break(message.refusal)
+    } else if (!('tab' in message)) this.#handleStreamEnd(message.refusal)
     else if (message.number === session.seen + 1) {
       session.seen++
       session.isNew = false
@@ -189,6 +190,16 @@ export class Connection {
       else reply?.reject(errorFromData(error as ErrorData))
     }
     void this.#post()
+  }
+
+  /** A wrong link may have left its token behind, on a page that never connected. */
+  #handleStreamEnd(refusal: string | undefined): void {
+    const token = refusal === undefined ? undefined : handleTokenRefused(this.#token)
+    if (token === undefined || !this.#session.isNew) this.#break(refusal)
+    else {
+      this.#token = token
+      this.#listen()
+    }
   }
 
   #break(refusal: string | undefined): void {

@@ -6,6 +6,11 @@ export const ROOT: URL = findRoot(import.meta.url, globalThis.location?.href ?? 
 // fetch() refuses a URL with a password. The browser remembers the password anyway.
 ROOT.username = ROOT.password = ''
 
+/** The latest token of a link, which may be wrong. */
+const LATEST_KEY = 'lyre-token'
+/** The latest token that the server has accepted. */
+const ACCEPTED_KEY = 'lyre-accepted-token'
+
 /** The token that this page has used last. */
 let usedToken: string | undefined
 
@@ -33,7 +38,7 @@ export function storageKey(name: string): string {
  * their links.
  */
 export function findToken(): string {
-  const key = storageKey('lyre-token')
+  const key = storageKey(LATEST_KEY)
   let token = tokenInLink()
   try {
     if (token !== undefined) localStorage.setItem(key, token)
@@ -54,6 +59,30 @@ export function rememberToken(): void {
   if (typeof location === 'undefined') return
   findToken()
   history.replaceState(history.state, '', location.href.replace('#token=', '#/?token='))
+}
+
+export function handleTokenAccepted(token: string): void {
+  try {
+    localStorage.setItem(storageKey(ACCEPTED_KEY), token)
+  } catch {
+    // The user has forbidden storage.
+  }
+}
+
+/**
+ * Lets the browser remember the token that has worked, in place of a wrong one.
+ * @returns that token, unless the link of this page has its own.
+ */
+export function handleTokenRefused(token: string): string | undefined {
+  try {
+    const key = storageKey(LATEST_KEY)
+    const accepted = localStorage.getItem(storageKey(ACCEPTED_KEY))
+    if (accepted === null || accepted === token) return undefined
+    if (localStorage.getItem(key) === token) localStorage.setItem(key, accepted)
+    return tokenInLink() === undefined ? accepted : undefined
+  } catch {
+    return undefined
+  }
 }
 
 function tokenInLink(): string | undefined {

@@ -16,11 +16,14 @@ export function mayTab(lyre: Lyre, action: 'call' | 'write', subject: string): b
   )
 }
 
-export function writableOf(lyre: Lyre, rows: readonly DescriptionRow[]): Overview['writable'] {
-  const keys = rows
-    .flatMap(({ settings }) => settings)
-    .filter(({ map, key }) => !key.includes('*') && mayTab(lyre, 'write', `${map}/${key}`))
-  return [...new Map(keys.map(({ map, key }) => [`${map}*${key}`, { map, key }])).values()]
+export function settingsOf(lyre: Lyre, rows: readonly DescriptionRow[]): Overview['settings'] {
+  const keys = rows.flatMap(({ settings }) => settings).filter(({ key }) => !key.includes('*'))
+  const distinct = new Map(keys.map((setting) => [`${setting.map}*${setting.key}`, setting]))
+  return Array.from(distinct.values(), ({ map, key }) => ({
+    map,
+    key,
+    isAllowed: mayTab(lyre, 'write', `${map}/${key}`),
+  }))
 }
 
 export function forbiddenOf(lyre: Lyre, services: readonly ServiceRow[]): string[] {

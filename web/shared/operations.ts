@@ -84,8 +84,12 @@ export interface Overview {
   readonly feeds: readonly FeedRow[] | string
   readonly maps: readonly PeerMap[]
   readonly descriptions: readonly DescriptionRow[]
-  /** The declared keys that a tab may write, each once, and without patterns. */
-  readonly writable: readonly { readonly map: string; readonly key: string }[]
+  /** The declared keys, each once and without patterns, and whether a tab may write them. */
+  readonly settings: readonly {
+    readonly map: string
+    readonly key: string
+    readonly isAllowed: boolean
+  }[]
   /** The methods that a tab may not call, as `SERVICE.METHOD`. */
   readonly forbidden: readonly string[]
   /** By uuid: why validators of a node give no form or control, and what to do. */

@@ -112,5 +112,8 @@ export interface PointsQuery {
   readonly toAt: number
 }
 
-/** A number holds until the next point. Null begins a gap. */
-export type Point = readonly [at: number, number: number | null, unit?: string]
+/**
+ * A number holds until the next point. Null begins a gap. A thinned point lies in a part of the
+ * history from which the server has dropped others.
+ */
+export type Point = readonly [at: number, number: number | null, unit?: string, isThinned?: true]

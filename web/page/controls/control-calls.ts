@@ -21,6 +21,9 @@ let lastId = 2 ** 30
 const UNANSWERED = 'The device did not answer. It may have acted or not.'
 const DROPPED = 'Your last input was not sent, because the one before it had not finished.'
 
+/** A value that is set this close to the end of a call may come from the call itself. */
+const OWN_CHANGE_MS = 250
+
 export class ControlCalls {
   /** Why the latest call has failed. */
   failure: string | undefined
@@ -29,6 +32,10 @@ export class ControlCalls {
   /** The input of the open call. */
   sent: Input | undefined
   #waiting: Input | undefined
+  /** When the last call ended, on the clock of `performance.now()`. */
+  #endedAt = 0
+  /** The text of the control's value. */
+  #value: string | undefined
   #dropTimer: ReturnType<typeof setTimeout> | undefined
   readonly #request: (command: TabLine) => Promise<CallReply>
   readonly #update: () => void
@@ -62,7 +69,15 @@ export class ControlCalls {
     }
     this.sent = undefined
     this.openId = undefined
+    this.#endedAt = performance.now()
     this.#update()
+  }
+
+  /** A failure is outdated once the value has changed after it. */
+  handleValue(text: string, ageMs: number): void {
+    const isLater = performance.now() - ageMs > this.#endedAt + OWN_CHANGE_MS
+    if (text !== this.#value && isLater && this.sent === undefined) this.failure = undefined
+    this.#value = text
   }
 
   /** Ends the open call, and drops the input that waits. */

@@ -66,9 +66,7 @@ function Caption({
 }
 
 function stateOf({ row }: InputProps): string {
-  return row === undefined || row.text === 'null'
-    ? 'unknown'
-    : formatted(row.text, row).join(' ').trim()
+  return row === undefined || row.isNull ? 'unknown' : formatted(row.text, row).join(' ').trim()
 }
 
 function Switch({ control, row, send }: InputProps): VNode {
@@ -273,7 +271,7 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
 /** Undefined if there is no text, or the row has only its beginning. */
 function wholeTextOf({ control: { value }, row }: InputProps): string | undefined {
   if (typeof value === 'string') return value
-  return row === undefined || /^null$|…$/.test(row.text) ? undefined : row.text
+  return row === undefined || row.isNull || row.text.endsWith('…') ? undefined : row.text
 }
 
 /** The position that the user has chosen while its call is under way, and else the real one. */

@@ -42,7 +42,7 @@ export function Settings(props: SettingsProps): VNode {
   const draw = (place: Element, isShown: boolean): void =>
     view?.drawSettings(place, isShown ? props : undefined)
   return (
-    <li class="settings" ref={usePlace<HTMLLIElement>(draw, props.overview.writable.length > 0)} />
+    <li class="settings" ref={usePlace<HTMLLIElement>(draw, props.overview.settings.length > 0)} />
   )
 }
 

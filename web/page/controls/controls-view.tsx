@@ -58,6 +58,12 @@ function ControlRow(props: ControlProps): VNode {
   const { pageState, program, control } = props
   const { node, target, key, title } = control
   const calls = callsOf(props)
+  const row = program.rows.find((each) => each.key === key)
+  // A short list has a row for each item.
+  const rows = program.rows.filter((each) => each === row || each.key.startsWith(`${key}[`))
+  const setAt = Math.max(...rows.map((each) => each.setAt))
+  calls.handleValue(rows.map(({ text }) => text).join(), pageState.serverNow - setAt)
+
   const isBusy = calls.openId !== undefined
   const isSlow = useIsSlow(calls.openId)
   const obstacle = obstacleOf(props)
@@ -79,7 +85,7 @@ function ControlRow(props: ControlProps): VNode {
       <fieldset aria-label={label(title)} disabled={obstacle !== undefined}>
         <Input
           control={control}
-          row={program.rows.find((row) => row.key === key)}
+          row={row}
           isBusy={isBusy}
           send={(...args) =>
             target &&

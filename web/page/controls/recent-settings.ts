@@ -10,14 +10,21 @@ const GRACE_MS = 10_000
 
 export interface ShownSetting extends Setting {
   readonly map: string
+  /** Whether a tab has the right to write it. */
+  readonly isAllowed: boolean
   /** Whether a program is here that can check a new value. */
   readonly hasProgram: boolean
 }
 
-export function presentSettings({ writable, descriptions }: Overview): ShownSetting[] {
-  return [...groupBy(writable, ({ map }) => map)].flatMap(([map, keys]) => {
+export function presentSettings({ settings, descriptions }: Overview): ShownSetting[] {
+  return [...groupBy(settings, ({ map }) => map)].flatMap(([map, keys]) => {
     const declared = new DeclaredSettings(map, descriptions)
-    return keys.map(({ key }) => ({ ...declared.get(key)!, map, hasProgram: declared.hasProgram }))
+    return keys.map(({ key, isAllowed }) => ({
+      ...declared.get(key)!,
+      map,
+      isAllowed,
+      hasProgram: declared.hasProgram,
+    }))
   })
 }
 

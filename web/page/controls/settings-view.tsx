@@ -59,7 +59,7 @@ function Settings(props: SettingsProps): VNode {
   const [isLong, setIsLong] = useState(false)
   const present = useMemo(
     () => presentSettings(overview),
-    [overview.writable, overview.descriptions],
+    [overview.settings, overview.descriptions],
   )
   const found = recent
     .update(present, viewModel)
@@ -109,7 +109,8 @@ function MapCard(
   const { copy, error } = useCopy(pageState, map)
   const refused = useRefused(
     copy,
-    settings.map(({ key }) => key),
+    // A page that only shows cannot ask the holders.
+    props.viewModel.canAct ? settings.map(({ key }) => key) : [],
   )
   const title = map === 'settings' ? 'Settings' : `Settings: ${label(map)}`
 
@@ -175,7 +176,11 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
         {input ? (
           <Input
             control={{ title, unit, input, value }}
-            row={value === undefined ? undefined : { text: String(value), number, isNumber, unit }}
+            row={
+              value === undefined
+                ? undefined
+                : { text: String(value), number, isNumber, isNull: value === null, unit }
+            }
             isBusy={isBusy}
             isSetting
             send={send}
@@ -228,6 +233,9 @@ function wordsOf(value: unknown, field: Field): string {
 
 /** Why the control is disabled. */
 function obstacleOf({ pageState, viewModel, copy, setting }: RowProps): string | undefined {
+  if (!viewModel.canAct) return 'This page only shows.'
+  if (!setting.isAllowed)
+    return `This page lacks the right to write ${label(`${setting.map}/${setting.key}`)}.`
   if (!pageState.isConnected) return 'No connection to the server.'
   if (!setting.hasProgram) return 'Its program is away.'
   // A save needs the answer of each holder.

@@ -59,7 +59,7 @@ export function OverviewPane(props: PaneProps): VNode {
       )}
       <ul class="node-cards" aria-label="Cards">
         {cards.filter(hasValues).map(viewOf)}
-        {overview?.writable && viewModel.canAct && (
+        {overview?.settings && (
           <Settings
             {...props}
             overview={overview}

@@ -52,6 +52,7 @@ export class Chart {
   readonly #element: HTMLElement
   readonly #handlers: ChartHandlers
   readonly #observer = new ResizeObserver(() => this.#plot?.setSize(this.#size()))
+  readonly #scheme = matchMedia('(prefers-color-scheme: dark)')
   #plot: UPlot | undefined
   #colours = ''
   #hasIntervals = false
@@ -79,7 +80,10 @@ export class Chart {
    * Passes uPlot axis positions instead of raw values, because its own axes fail for very large,
    * very small and nearly equal values.
    */
-  draw({ times, lines, states, hasIntervals = false }: ChartData): void {
+  draw(data: ChartData): void {
+    const { times, lines, states, hasIntervals = false } = data
+    // A canvas keeps its colours, and the data of a past period never changes.
+    this.#scheme.onchange = () => this.draw(data)
     this.#hasIntervals = hasIntervals
     let least = Number.POSITIVE_INFINITY
     let most = Number.NEGATIVE_INFINITY
@@ -123,6 +127,7 @@ export class Chart {
 
   close(): void {
     this.#observer.disconnect()
+    this.#scheme.onchange = null
     this.#plot?.destroy()
   }
 

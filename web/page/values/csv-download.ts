@@ -2,7 +2,7 @@
 
 import type { Point } from '../../shared/values.ts'
 import type { PageState } from '../page-state.ts'
-import { type CsvLine, csvLineOf, csvOf } from './csv.ts'
+import { type CsvLine, csvLineOf, csvOf, isThinned } from './csv.ts'
 import type { Period, Plot } from './plots.ts'
 
 /** Safari reads the blob only after the user has confirmed the download. */
@@ -10,9 +10,14 @@ const BLOB_MS = 60_000
 
 /**
  * Saves the lines that are shown.
+ * @returns whether the file lacks values, because the history was thinned.
  * @throws Error if the connection to the server is gone.
  */
-export async function savePoints(pageState: PageState, plot: Plot, period: Period): Promise<void> {
+export async function savePoints(
+  pageState: PageState,
+  plot: Plot,
+  period: Period,
+): Promise<boolean> {
   const lines: CsvLine[] = []
   for (const row of plot.rows) {
     const node = pageState.table.nameOf(row)
@@ -25,4 +30,5 @@ export async function savePoints(pageState: PageState, plot: Plot, period: Perio
   const download = `${plot.key.replace(/[^\p{L}\p{N}-]+/gu, '_').slice(-60)}.csv`
   Object.assign(document.createElement('a'), { href, download }).click()
   setTimeout(() => URL.revokeObjectURL(href), BLOB_MS)
+  return isThinned(lines)
 }

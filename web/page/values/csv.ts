@@ -26,21 +26,27 @@ export function csvLineOf(
   return { node, key: key.slice(0, keyLength), field, points }
 }
 
+export function isThinned(lines: readonly CsvLine[]): boolean {
+  return lines.some(({ points }) => points.some(([, , , thinned]) => thinned))
+}
+
 /**
- * One row for each point, the oldest first, with the local time and its offset.
+ * One row for each point, the oldest first, with the local time and its offset. If some are
+ * thinned, a further column says which.
  * @param offsetMs turns the time of a point into the time of day.
  */
 export function csvOf(lines: readonly CsvLine[], offsetMs: number): string {
   const times = new TimeFormat()
+  const hasThinned = isThinned(lines)
   const rows = lines
     .flatMap(({ node, key, field, points }) => {
       const names = [node, key, field].map(cellOf).join()
-      return points.map(([at, number, unit = '']) => ({
+      return points.map(([at, number, unit = '', thinned = false]) => ({
         at,
-        cells: `${names},${number ?? ''},${cellOf(unit)}`,
+        cells: `${names},${number ?? ''},${cellOf(unit)}${hasThinned ? `,${thinned}` : ''}`,
       }))
     })
     .sort((one, other) => one.at - other.at)
     .map(({ at, cells }) => `${times.format(at + offsetMs)},${cells}\r\n`)
-  return `${CSV_START}time,node,key,field,value,unit\r\n${rows.join('')}`
+  return `${CSV_START}time,node,key,field,value,unit${hasThinned ? ',thinned' : ''}\r\n${rows.join('')}`
 }

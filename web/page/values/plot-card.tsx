@@ -13,6 +13,8 @@ const STATES = [
   ['false', 'true'],
   ['off', 'on'],
 ]
+const THINNED =
+  'The file lacks some values, because the server thins out a long history. Its column "thinned" says where.'
 
 export function PlotCard({
   pageState,
@@ -116,7 +118,7 @@ interface TitleProps extends PlotProps, Pick<PaneProps, 'viewModel'> {
 function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
   const { table, plots } = pageState
   const { key, rows } = plot
-  const [failure, setFailure] = useState('')
+  const [warning, setWarning] = useState('')
 
   const zoomIn = (): void => {
     // The first zoom keeps the right half, so that the latest points stay visible.
@@ -125,10 +127,11 @@ function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
   }
 
   const save = (): void => {
-    setFailure('')
+    setWarning('')
     load('lyre/plot.js')
       .then(({ savePoints }) => savePoints(pageState, plot, plots.period(viewModel.now)))
-      .catch(({ message }) => setFailure(message))
+      .then((isThinned) => isThinned && setWarning(THINNED))
+      .catch(({ message }) => setWarning(`Nothing was saved: ${message}`))
   }
 
   const isWhole = rows.every((row) => plot.shows(table.nameOf(row)))
@@ -169,9 +172,9 @@ function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
           }}
         />
       </div>
-      {failure && (
+      {warning && (
         <p class="empty warn" role="alert">
-          Nothing was saved: {plain(failure)}
+          {plain(warning)}
         </p>
       )}
     </>

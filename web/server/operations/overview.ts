@@ -21,7 +21,7 @@ import type {
   ServiceRow,
 } from '../../shared/operations.ts'
 import type { NodeDescriptions } from '../node-descriptions.ts'
-import { forbiddenOf, writableOf } from '../tab-rights.ts'
+import { forbiddenOf, settingsOf } from '../tab-rights.ts'
 import { TAIL_READER } from './feed-tails.ts'
 import { fitsArchive } from './zip-archive.ts'
 
@@ -66,7 +66,7 @@ export class Overviews {
       feeds: orWhyNot(() => feedsOf(lyre)),
       maps: listMaps(lyre),
       descriptions,
-      writable: writableOf(lyre, descriptions),
+      settings: settingsOf(lyre, descriptions),
       forbidden: typeof services === 'string' ? [] : forbiddenOf(lyre, services),
       formless: this.#descriptions.formless(),
       isEarly: this.#search !== 'ended',

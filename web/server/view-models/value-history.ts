@@ -16,6 +16,8 @@ export interface Series {
   points: number[]
   /** The unit of each point. Missing if the series never had one. */
   units?: string[] | undefined
+  /** The time of the latest point that thinning has dropped. */
+  thinnedAt?: number | undefined
 }
 
 /** Stores the points of all series within one shared budget, and thins them when it is exceeded. */
@@ -71,6 +73,7 @@ export class ValueHistory {
     if (earlier.units || series.units) series.units = unitsOf(earlier).concat(unitsOf(series))
     const later = series.points.map((each, index) => (index % 2 ? each : Math.max(each, fromAt)))
     series.points = earlier.points.concat(later)
+    series.thinnedAt ??= earlier.thinnedAt
     this.#count += earlier.points.length / 2
     this.#all.add(series)
     this.forget(earlier)
@@ -81,6 +84,7 @@ export class ValueHistory {
     this.#all.delete(series)
     series.points = []
     series.units = undefined
+    series.thinnedAt = undefined
   }
 
   /**
@@ -92,11 +96,21 @@ export class ValueHistory {
     for (let detail = countMax / 16; series.points.length / 2 > 0.75 * countMax; detail /= 1.5) {
       const { points, units } = series
       const kept = thinned(points, now, detail)
+      const droppedAt = latestDropped(points, kept)
+      if (droppedAt !== undefined)
+        series.thinnedAt = Math.max(droppedAt, series.thinnedAt ?? droppedAt)
       series.points = kept.flatMap((index) => [points[index]!, points[index + 1]!])
       series.units = units && kept.map((index) => units[index / 2]!)
     }
     this.#count -= (before - series.points.length) / 2
   }
+}
+
+/** The time of the latest point whose index is not among `kept`, which is sorted. */
+function latestDropped(points: readonly number[], kept: readonly number[]): number | undefined {
+  let index = points.length - 2
+  for (let place = kept.length - 1; kept[place] === index; place--) index -= 2
+  return points[index]
 }
 
 function unitsOf({ points, units }: Series): string[] {
@@ -178,14 +192,18 @@ export function sample(
 }
 
 /** The points of a span of time, beginning with the one that holds at its start. */
-export function pointsIn({ points, units }: Series, { fromAt, toAt }: PointsQuery): Point[] {
+export function pointsIn(
+  { points, units, thinnedAt }: Series,
+  { fromAt, toAt }: PointsQuery,
+): Point[] {
   const found: Point[] = []
   for (let index = 0; points[index]! <= toAt; index += 2) {
     if (points[index + 2]! <= fromAt) continue
     const number = points[index + 1]!
     const point = [points[index]!, Number.isNaN(number) ? null : number] as const
     const unit = units?.[index / 2]
-    found.push(unit ? [...point, unit] : point)
+    if (thinnedAt !== undefined && point[0] <= thinnedAt) found.push([...point, unit ?? '', true])
+    else found.push(unit ? [...point, unit] : point)
   }
   return found
 }
