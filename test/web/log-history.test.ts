@@ -3,11 +3,11 @@
  */
 
 import t from 'tap'
-import { partsOf, summaryOf } from '../../web/page/log/fields.ts'
 import { LogList } from '../../web/page/log/log-list.ts'
 import { LogHistory } from '../../web/server/log/log-history.ts'
 import { rowOf } from '../../web/server/log/log-rows.ts'
 import type { LogQuery, LogRow } from '../../web/shared/log.ts'
+import { partsOf, summaryOf } from '../../web/shared/log-fields.ts'
 import { recordLine } from '../support/log-lines.ts'
 
 const ALL = { level: 'info', search: '' } as const

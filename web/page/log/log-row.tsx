@@ -4,8 +4,8 @@ import type { VNode } from 'preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { formatCompactAge } from '../../../src/base/durations.ts'
 import type { LogRow } from '../../shared/log.ts'
+import { partsOf, summaryOf } from '../../shared/log-fields.ts'
 import { dayTime, label, plain } from '../text-formatting.ts'
-import { partsOf, summaryOf } from './fields.ts'
 
 const LINE_LENGTH_MAX = 400
 /** Longer than any record, so nothing is truncated. */
