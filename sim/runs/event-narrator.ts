@@ -88,7 +88,7 @@ export class Narrator implements HistoryObserver {
   }
 
   /**
-   * Reports a scheduled fault if it affects disks. All other faults reach the narrator through the
+   * Reports a scheduled fault if it affects disks or HTTP. All other faults reach the narrator through the
    * history.
    */
   played(fault: ScheduledFault): void {
@@ -99,6 +99,10 @@ export class Narrator implements HistoryObserver {
       const fields = begin({ key: `${kind} ${node} ${at};`, text, untilAt: at + ms })
       this.#emit(at, undefined, { ...fields, node })
     }
+
+    const text = kindOf(fault).ofRequests?.(fault, this.#list(fault.machines))
+    if (text !== undefined)
+      this.#emit(at, undefined, begin({ key: `${kind} ${at} ${text};`, text, untilAt: at + ms }))
   }
 
   action({ at, node, action }: ActionRecord): void {
@@ -281,7 +285,9 @@ export class Narrator implements HistoryObserver {
     const areBeaconsLost = 'broadcast' in settings
     const way = `from ${this.#list([node])} to ${this.#list([peer])}`
 
-    const key = `slow ${node} ${peer};`
+    // The end of one fault clears the link. Its other faults then begin again.
+    const link = `link ${node} ${peer};`
+    const key = `${link}slow`
     if (bytes !== undefined && bytes !== this.#narrowLinks.get(key)) {
       this.#narrowLinks.set(key, bytes)
       const text = `The link ${way} carries only ${bytes / MBPS_BYTES} Mbit/s`
@@ -289,11 +295,12 @@ export class Narrator implements HistoryObserver {
     }
     if (!areBeaconsLost && bytes !== undefined) return undefined
     if (!areBeaconsLost && this.#narrowLinks.delete(key)) {
-      return { kind: 'change', text: `The link ${way} is fast again`, ends: key, node, peer }
+      return { kind: 'change', text: `The link ${way} is fast again`, ends: link, node, peer }
     }
 
     const text = `Beacons ${way} ${areBeaconsLost ? 'are lost' : 'arrive again'}`
-    return { kind: areBeaconsLost ? 'fault' : 'change', text, node, peer }
+    if (!areBeaconsLost) return { kind: 'change', text, ends: link, node, peer }
+    return { ...begin({ key: `${link}deaf`, text }), node, peer }
   }
 
   #ofLinks({

@@ -105,3 +105,18 @@ t.test('staff see a month of an archive, and download it', async (t) => {
     await shows(page, 'Download rooms', /has failed.*connection to the server is gone/is)
   })
 })
+
+t.test('a typed first day moves no last day, and an impossible range gets a message', async (t) => {
+  const { server, open, beaconPort } = await openSite(t)
+  const [{ lyre }] = await createNodes(t, ['logger'], { beaconPort, state: newFolder(t) })
+  void saveFeed(lyre, await openFeed(lyre, 'rooms'), { to: newFolder(t), serve: true })
+  const page = await open(`${server.url}#view=history&days=2026-06-01..2026-06-30`)
+  const first = page.getByLabel('First day')
+  await first.pressSequentially('07152026')
+  await shows(page, 'History', 'The first day is after the last day')
+  t.equal(await first.inputValue(), '2026-07-15')
+  await first.fill('1969-06-01')
+  await shows(page, 'History', 'between 1970 and')
+  await first.fill('2026-06-01')
+  t.equal(await page.getByLabel('Last day').inputValue(), '2026-06-30')
+})

@@ -178,14 +178,20 @@ function sideColoursOf(canvas) {
     .length
 }
 
-t.test('a failed scenario shows its check, its fault and the sides of a partition', async (t) => {
-  const folder = t.testdir({ 'split.mjs': SPLIT })
-  const file = join(folder, 'split.mjs')
+/** Opens the replay of a scenario at its failure. */
+async function replayFailure(t, source) {
+  const folder = t.testdir({ 'scenario.mjs': source })
+  const file = join(folder, 'scenario.mjs')
   const { lines } = await run(t, 'sim', file, '--seeds', '1..4', '--json', '--repro', folder)
   const { repro } = lines.map((line) => JSON.parse(line)).find((line) => line.repro)
   const replay = startCommand(t, ['sim', 'replay', repro, '--web', '--listen', '0', '--json'])
   const page = await (await openBrowser(t)).open(JSON.parse(await replay.next('"web"')).url)
   await page.getByRole('button', { name: 'Go to the failure' }).click()
+  return page
+}
+
+t.test('a failed scenario shows its check, its fault and the sides of a partition', async (t) => {
+  const page = await replayFailure(t, SPLIT)
   await shows(page, 'Timeline', /Check “nobody is lost” failed at \d\d:\d\d.*a partition/)
   await shows(page, 'Events', 'The check “nobody is lost” fails')
   await shows(page, 'Nodes', 'till-4')
@@ -194,4 +200,19 @@ t.test('a failed scenario shows its check, its fault and the sides of a partitio
   t.same(await barriersOf(page), [])
   await page.setViewportSize(PHONE)
   t.same(await barriersOf(page), [], 'on a phone')
+})
+
+const UPLOAD = `import { scenario } from 'lyre/sim'
+export default scenario(({ program, always }) => {
+  let hasFailed = false
+  const upload = async () => { hasFailed = (await fetch('https://cloud.example')).status === 503 }
+  const main = ({ lyre }) => lyre.every(1_000, () => upload().catch(() => {}))
+  program('gateway', main, { fetch: { 'https://cloud.example': () => new Response() } })
+  always('each upload works', () => !hasFailed)
+}, { faults: 'fetch=503' })`
+
+t.test('a replay shows a fault of HTTP while it lasts', async (t) => {
+  const page = await replayFailure(t, UPLOAD)
+  const faults = page.locator('.map .faults', { hasText: /servers answer gateway with status 503/ })
+  await t.resolves(faults.waitFor())
 })

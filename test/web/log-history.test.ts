@@ -33,6 +33,15 @@ function start() {
 
 const range = (from, to) => Array.from({ length: to - from + 1 }, (_, index) => from + index)
 
+t.test('a search finds the level and the fields as a row shows them', async (t) => {
+  const { add, texts } = start()
+  const error = { message: 'jam', code: 'E7' }
+  add({ text: 'dry', level: 'warning', fields: JSON.stringify({ bed: 3, error }) })
+  add({ text: 'wet', fields: JSON.stringify({ bed: 4, depth: 3 }) })
+  for (const search of ['bed=3', 'error=jam', 'error.code', 'warning'])
+    t.strictSame(texts({ search }), ['dry'], search)
+})
+
 t.test('chatter pushes out neither an error nor another node, and the cut is told', async (t) => {
   const { add, find, texts } = start()
   add({ level: 'error', text: 'dry' })

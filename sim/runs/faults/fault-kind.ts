@@ -56,10 +56,12 @@ export interface ScheduledKind<Name extends KindName = KindName> {
   /** What happened, such as `store slept for 3.1 s`. */
   describe(fault: FaultOf<Name>, phrases: Phrases): string
   /**
-   * Describes the effect on each machine's disk, for the narrator, which learns of all other
-   * effects from the history.
+   * Describes the effect on each machine's disk, for the narrator, which learns of the effects on
+   * nodes and the network from the history.
    */
   ofDisks?(fault: FaultOf<Name>, nameOf: (machine: string) => string): [string, string][]
+  /** Describes the effect on HTTP requests, for the narrator. */
+  ofRequests?(fault: FaultOf<Name>, who: string): string
   /** The values of the option `spare` that exempt a machine from this fault. */
   sparedBy(fault: FaultOf<Name>): readonly SparedFault[]
   /**

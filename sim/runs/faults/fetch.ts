@@ -11,6 +11,13 @@ const WORDS: Readonly<Record<FetchFault, (who: string) => string>> = {
   lost: (who) => `the answers of servers to ${who} were lost`,
 }
 
+const PRESENT_WORDS: typeof WORDS = {
+  outage: (who) => `No HTTP server can be reached by ${who}`,
+  delay: (who) => `The HTTP requests of ${who} are held up`,
+  503: (who) => `HTTP servers answer ${who} with status 503`,
+  lost: (who) => `The answers of HTTP servers to ${who} are lost`,
+}
+
 export const FETCH_FAULTS = Object.keys(WORDS) as FetchFault[]
 
 /** This fault hits all machines, because they share the uplink and the servers. */
@@ -31,5 +38,6 @@ export const fetch: Kind<'fetch'> = {
   },
   cause: (fault, { target }) => [target.disturbRequests?.(fault)],
   describe: ({ how }, { who, lasts }) => `${WORDS[how](who)} ${lasts}`,
+  ofRequests: ({ how }, who) => PRESENT_WORDS[how](who),
   sparedBy: () => ['fetch'],
 }

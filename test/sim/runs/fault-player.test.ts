@@ -114,6 +114,16 @@ t.test('faults of disks are told as moments', async (t) => {
   t.match(moments[0], { at: 5, node: 'b', text, begins: { untilAt: 7 } })
 })
 
+t.test('lost beacons are a lasting fault until they arrive again', async (t) => {
+  const moments = []
+  const narrator = new Narrator((moment) => moments.push(moment))
+  for (const settings of [{ broadcast: false }, {}])
+    narrator.fault({ at: 0, fault: { type: 'links', from: 'a', to: 'b', settings } })
+  const [{ begins }, { ends }] = moments
+  t.equal(begins.text, 'Beacons from a to b are lost')
+  t.ok(begins.key.startsWith(ends))
+})
+
 t.test('the schedule of a failed workload repeats its run, also from JSON', async (t) => {
   const faults = 'crash,partition,pause,loss,latency,drift'
   const planOf = (seed: number) =>

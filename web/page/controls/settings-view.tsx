@@ -63,7 +63,11 @@ function Settings(props: SettingsProps): VNode {
   )
   const found = recent
     .update(present, viewModel)
-    .filter(({ map, key, field }) => `${map} ${field.title ?? key}`.toLowerCase().includes(wanted))
+    .filter((setting) =>
+      partsOf(setting, {}).some(({ title }) =>
+        `${setting.map} ${title}`.toLowerCase().includes(wanted),
+      ),
+    )
   const shown = isLong ? found : found.slice(0, SHORT_LIST)
 
   const count = found.reduce(

@@ -6,8 +6,8 @@ import { MONTH_MS } from '../../shared/feeds.ts'
 export const UNITS = ['day', 'week', 'month', 'year'] as const
 export type Unit = (typeof UNITS)[number]
 
-/** A field of dates also has years such as 0002 while somebody types. */
 export const EARLIEST_DAY = '1970-01-01'
+export const LATEST_DAY = '9999-12-30'
 const DAY_MS = 86_400_000
 
 /** From the first to the last day, each as in `2026-06-01`. */
@@ -20,13 +20,18 @@ export function dayAt(time: number): string {
   return new TimeFormat().format(time).slice(0, 10)
 }
 
-/** Reads `2026-06-01..2026-06-30`. Any other text gives this month. */
+/** Reads two days such as `2026-06-01..2026-06-30`. Any other text gives this month. */
 export function parseRange(text = ''): DayRange {
   const [first = '', last = ''] = text.split('..')
-  const isDay = (day: string): boolean =>
-    day >= EARLIEST_DAY && new Date(day).toJSON()?.slice(0, 10) === day
-  const isRange = isDay(first) && isDay(last) && first <= last
-  return isRange ? { first, last } : rangeAround('month', dayAt(Date.now()))
+  const isDay = (day: string): boolean => new Date(day).toJSON()?.slice(0, 10) === day
+  return isDay(first) && isDay(last) ? { first, last } : rangeAround('month', dayAt(Date.now()))
+}
+
+/** Why a range is impossible. A field of dates also has years such as 0002 while somebody types. */
+export function mistakeOf({ first, last }: DayRange): string | undefined {
+  const isPossible = (day: string): boolean => day >= EARLIEST_DAY && day <= LATEST_DAY
+  if (!isPossible(first) || !isPossible(last)) return 'Choose days between 1970 and 9999.'
+  return first > last ? 'The first day is after the last day. Change one of them.' : undefined
 }
 
 /** The day, the week from Monday, the month or the year that has a day. */

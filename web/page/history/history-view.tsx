@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { ArchiveRange, ArchiveRow, History } from '../../shared/feeds.ts'
 import type { PageState } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
-import { type DayRange, dayAt, isUpToMonth, parseRange, timesOf } from './day-range.ts'
+import { type DayRange, dayAt, isUpToMonth, mistakeOf, parseRange, timesOf } from './day-range.ts'
 import { Downloads, FindingList } from './history-downloads.tsx'
 import { HistoryPlot } from './history-plot.tsx'
 import { RangePicker } from './range-picker.tsx'
@@ -95,15 +95,7 @@ function Archive(props: {
 }): VNode {
   const { pageState, archive, picker } = props
   const range = parseRange(pageState.days)
-  const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
-  const query = { feed: archive.feed, peer: archive.uuid, timeZone, ...timesOf(range) }
-  const name = `${archive.feed}_${range.first}_${range.last}`
-  const answer = useHistory(pageState, query, isUpToMonth(range) ? 'hour' : 'day')
-
-  const setHidden = (writers: ReadonlySet<string>): void => {
-    hidden = writers
-    pageState.change({})
-  }
+  const mistake = mistakeOf(range)
   const choose = ({ first, last }: DayRange): void =>
     pageState.change({ days: `${first}..${last}` })
 
@@ -113,29 +105,57 @@ function Archive(props: {
         {picker}
         <RangePicker range={range} choose={choose} />
       </div>
-      <div class="scroll">
-        <Downloads key={name} pageState={pageState} query={query} name={name} />
-        {typeof answer === 'object' ? (
-          <>
-            {answer.fields.map((field) => (
-              <HistoryPlot
-                key={field.name}
-                {...{ history: answer, field, hidden, setHidden }}
-                select={(fromAt, toAt) => choose({ first: dayAt(fromAt), last: dayAt(toAt) })}
-              />
-            ))}
-            {answer.fields.length === 0 && <p class="empty">These days have no number to plot.</p>}
-            <section class="covered" aria-label="What the archive has">
-              <FindingList {...answer} />
-            </section>
-          </>
-        ) : (
-          <p class={answer ? 'empty warn sentence' : 'empty'} role={answer ? 'alert' : undefined}>
-            {plain(answer ?? 'Asking the logger…')}
-          </p>
-        )}
-      </div>
+      {mistake === undefined ? (
+        <Days {...{ pageState, archive, range, choose }} />
+      ) : (
+        <p class="empty warn" role="alert">
+          {mistake}
+        </p>
+      )}
     </>
+  )
+}
+
+function Days(props: {
+  readonly pageState: PageState
+  readonly archive: ArchiveRow
+  readonly range: DayRange
+  readonly choose: (range: DayRange) => void
+}): VNode {
+  const { pageState, archive, range, choose } = props
+  const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
+  const query = { feed: archive.feed, peer: archive.uuid, timeZone, ...timesOf(range) }
+  const name = `${archive.feed}_${range.first}_${range.last}`
+  const answer = useHistory(pageState, query, isUpToMonth(range) ? 'hour' : 'day')
+
+  const setHidden = (writers: ReadonlySet<string>): void => {
+    hidden = writers
+    pageState.change({})
+  }
+
+  return (
+    <div class="scroll">
+      <Downloads key={name} pageState={pageState} query={query} name={name} />
+      {typeof answer === 'object' ? (
+        <>
+          {answer.fields.map((field) => (
+            <HistoryPlot
+              key={field.name}
+              {...{ history: answer, field, hidden, setHidden }}
+              select={(fromAt, toAt) => choose({ first: dayAt(fromAt), last: dayAt(toAt) })}
+            />
+          ))}
+          {answer.fields.length === 0 && <p class="empty">These days have no number to plot.</p>}
+          <section class="covered" aria-label="What the archive has">
+            <FindingList {...answer} />
+          </section>
+        </>
+      ) : (
+        <p class={answer ? 'empty warn sentence' : 'empty'} role={answer ? 'alert' : undefined}>
+          {plain(answer ?? 'Asking the logger…')}
+        </p>
+      )}
+    </div>
   )
 }
 

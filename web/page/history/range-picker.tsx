@@ -6,6 +6,7 @@ import {
   type DayRange,
   dayAt,
   EARLIEST_DAY,
+  LATEST_DAY,
   rangeAround,
   shifted,
   UNITS,
@@ -40,17 +41,8 @@ export function RangePicker(props: {
       </fieldset>
       <div class="days">
         <IconButton name="earlier" title="Earlier" onClick={() => choose(shifted(range, -1))} />
-        <Day
-          name="First day"
-          day={range.first}
-          choose={(first) => choose({ first, last: first > range.last ? first : range.last })}
-        />
-        <Day
-          name="Last day"
-          day={range.last}
-          min={range.first}
-          choose={(last) => choose({ ...range, last })}
-        />
+        <Day name="First day" day={range.first} choose={(first) => choose({ ...range, first })} />
+        <Day name="Last day" day={range.last} choose={(last) => choose({ ...range, last })} />
         <IconButton name="later" title="Later" onClick={() => choose(shifted(range, 1))} />
       </div>
     </>
@@ -61,10 +53,9 @@ export function RangePicker(props: {
 function Day(props: {
   readonly name: string
   readonly day: string
-  readonly min?: string
   readonly choose: (day: string) => void
 }): VNode {
-  const { name, day, min = EARLIEST_DAY, choose } = props
+  const { name, day, choose } = props
   return (
     <input
       ref={(input) => {
@@ -73,9 +64,9 @@ function Day(props: {
       type="date"
       aria-label={name}
       required
-      min={min}
-      max="9999-12-30"
-      onInput={({ currentTarget }) => currentTarget.validity.valid && choose(currentTarget.value)}
+      min={EARLIEST_DAY}
+      max={LATEST_DAY}
+      onInput={({ currentTarget }) => currentTarget.value !== '' && choose(currentTarget.value)}
     />
   )
 }

@@ -6,6 +6,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import type { DescriptionRow } from '../../shared/operations.ts'
+import { formatValue } from '../fields/field-texts.ts'
 import type { PageState } from '../page-state.ts'
 import { counted, inOrder, plain } from '../text-formatting.ts'
 import { numberOf, Search } from './list-components.tsx'
@@ -66,10 +67,7 @@ function OpenMap({ name, pageState, canAct, descriptions }: ViewProps): VNode {
   )
   const found = useMemo(() => {
     const wanted = search.trim().toLowerCase()
-    const has = (key: string) =>
-      `${settings.titleOf(key)} ${key} ${textOf(copy.get(key)?.value)}`
-        .toLowerCase()
-        .includes(wanted)
+    const has = (key: string) => searchedTextOf(copy, settings, key).toLowerCase().includes(wanted)
     return wanted === '' ? keys : keys.filter(has)
   }, [copy, keys, search])
 
@@ -131,6 +129,19 @@ function keysOf(copy: MapCopy, settings: DeclaredSettings): string[] {
   // Until the copy has caught up, a missing key may well be set.
   const declared = copy.status?.isCaughtUp ? settings.keys : []
   return [...new Set([...declared, ...copy.keys().sort(inOrder)])]
+}
+
+/** What the row of a key shows, and the JSON of its value. */
+function searchedTextOf(copy: MapCopy, settings: DeclaredSettings, key: string): string {
+  const { value, writer } = rowOf(copy, settings, key) ?? {}
+  const field = settings.get(key)?.field
+  return [
+    settings.titleOf(key),
+    key,
+    textOf(value),
+    field && formatValue(field, value),
+    writer,
+  ].join(' ')
 }
 
 function rowOf(copy: MapCopy, settings: DeclaredSettings, key: string): Row | undefined {

@@ -38,7 +38,11 @@ export function OverviewPane(props: PaneProps): VNode {
       word?.toLowerCase().includes(wanted),
     )
   const isFound = (card: Card): boolean =>
-    isWanted(card) || [...card.programs, ...card.gone].some(({ node }) => isWanted(node))
+    isWanted(card) ||
+    [...card.readings, ...card.programs.flatMap(({ controls }) => controls)].some(({ title }) =>
+      isWanted({ name: title }),
+    ) ||
+    [...card.programs, ...card.gone].some(({ node }) => isWanted(node))
   // The line at the top leads to the card of an alarm, so no search and no limit hides that.
   const hasAlarm = (card: Card): boolean => card.troubles.some(({ isAlarm }) => isAlarm)
   const found = all.cards.filter((card) => isFound(card) || hasAlarm(card))
@@ -70,7 +74,7 @@ export function OverviewPane(props: PaneProps): VNode {
         {cards.filter((card) => !hasValues(card)).map(viewOf)}
         <PlainNodes {...props} programs={plain} />
       </ul>
-      {found.length + plain.length === 0 && <p class="empty">No node has such a name.</p>}
+      {found.length + plain.length === 0 && <p class="empty">No card matches this search.</p>}
       {found.length > cards.length && (
         <button type="button" onClick={() => setCountMax(countMax + CARDS_MAX)}>
           Show more ({found.length - cards.length})

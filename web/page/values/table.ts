@@ -9,7 +9,7 @@ import {
 } from '../../shared/values.ts'
 import type { ViewNode } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
-import { inOrder } from '../text-formatting.ts'
+import { formatted, inOrder } from '../text-formatting.ts'
 
 /** The headings of the columns. */
 export const COLUMNS = { node: 'Node', key: 'Key', value: 'Value', age: 'Age' } as const
@@ -40,7 +40,7 @@ export class SortedTable {
   isFull = false
   column: Column = 'node'
   isDescending = false
-  /** The search text. A row matches if each word occurs in its node name, key, title or value. */
+  /** The search text. A row matches if each word occurs in its node name, key, title, value or unit. */
   filter = ''
   /** A row stays the same object while its value changes. */
   readonly rows = new Map<number, ValueRow>()
@@ -111,7 +111,7 @@ export class SortedTable {
     const words = this.filter.toLowerCase().match(/\S+/g)
     this.#listed = this.#sorted.filter((row) => {
       const text = words
-        ? `${this.nameOf(row)} ${row.key} ${row.title ?? ''} ${row.text}`.toLowerCase()
+        ? `${this.nameOf(row)} ${row.key} ${row.title ?? ''} ${row.text} ${formatted(row.text, row).join(' ')}`.toLowerCase()
         : ''
       return words?.every((word) => text.includes(word)) ?? true
     })

@@ -10,6 +10,7 @@ import {
   patternOf,
   wordsOf,
 } from '../../shared/log.ts'
+import { partsOf, summaryOf } from '../../shared/log-fields.ts'
 import { bytesOf, type NodeRows, RowBuffer } from './row-buffer.ts'
 
 type Level = LogRow['level']
@@ -77,20 +78,31 @@ export class LogHistory {
 }
 
 function testOf({ search, afterId = 0, before }: LogQuery): (row: LogRow) => boolean {
-  // The fields are JSON, which escapes quotes and backslashes.
-  const patterns = wordsOf(search).map((word) =>
-    patternOf([word, JSON.stringify(word).slice(1, -1)]),
-  )
+  const tests = wordsOf(search).map(wordTestOf)
   return (row) =>
     row.id > afterId &&
     (before === undefined || byPlace(row, before) < 0) &&
-    patterns.every(
-      (pattern) =>
-        pattern.test(row.text) ||
-        pattern.test(row.fields) ||
-        pattern.test(row.node) ||
-        (row.event !== 'text' && pattern.test(row.event)),
-    )
+    tests.every((hasWord) => hasWord(row))
+}
+
+function wordTestOf(word: string): (row: LogRow) => boolean {
+  // The fields are JSON, which escapes quotes and backslashes.
+  const pattern = patternOf([word, JSON.stringify(word).slice(1, -1)])
+  // Parsing is slow, and only a word with one of these signs can be shown without being in the JSON.
+  const needsParsing = /[=.:]/.test(word)
+  return (row) =>
+    pattern.test(row.text) ||
+    pattern.test(row.fields) ||
+    pattern.test(row.node) ||
+    pattern.test(row.level) ||
+    (row.event !== 'text' && pattern.test(row.event)) ||
+    (needsParsing && shownFieldsOf(row).some((text) => pattern.test(text)))
+}
+
+/** The texts that the page makes of the fields of a row, closed and open. */
+function shownFieldsOf({ fields, text }: LogRow): string[] {
+  const { values, stacks } = partsOf(fields)
+  return [summaryOf(fields, text), ...values.flat(), ...stacks]
 }
 
 /** The latest `count` rows that match `fits`, across all nodes, newest first. */
