@@ -31,6 +31,7 @@ affected_by=(
   'test/clients/* : check test simulator'
   'test/interop/* : check test interop network systemd-takeover systemd-upgrade'
   'test/mqtt/* : check test mqtt'
+  'test/workbooks/* test/src/formats/* test/cli/subcommands/feed-export.* : check test heavy workbooks'
   'test/package/* : check test contents package windows'
   'test/systemd/* : check test systemd* wifi'
   'test/wifi/* : check test wifi'

@@ -19,7 +19,7 @@ release_run+=({test,slow}@{20,22,24,26})
 # These mostly test logic, or use what those above have proved for each version.
 release_run+=({heavy,simulator,operator,interop,docs,network}@{20,26})
 # These test logic or another program. The stage `versions` proves that a seed is the same on all.
-release_run+=({simulations,browser,mqtt,fuzz}@26)
+release_run+=({simulations,browser,mqtt,workbooks,fuzz}@26)
 for file in .ci/stages/{scenarios,swarm}*.sh; do release_run+=("$(basename "$file" .sh)"); done
 release_run+=(bench)
 

@@ -1,10 +1,17 @@
 /** Reads the sheets of a workbook. */
 
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { crc32, inflateRawSync } from 'node:zlib'
 
 /** The files of a ZIP archive, by its directory. */
 export function unzip(bytes) {
+  // The stage `workbooks` collects the workbooks of the tests, to open them in LibreOffice.
+  const { LYRE_WORKBOOKS } = process.env
+  if (LYRE_WORKBOOKS) writeFileSync(join(LYRE_WORKBOOKS, `${randomUUID()}.xlsx`), bytes)
+
   const files = new Map()
   let at = bytes.readUInt32LE(bytes.length - 6)
   while (bytes.readUInt32LE(at) === 0x02014b50) {
