@@ -88,8 +88,8 @@ export class Narrator implements HistoryObserver {
   }
 
   /**
-   * Reports a scheduled fault if it affects disks or HTTP. All other faults reach the narrator through the
-   * history.
+   * Reports a scheduled fault if it affects disks or HTTP. All other faults reach the narrator
+   * through the history.
    */
   played(fault: ScheduledFault): void {
     const { kind, at, ms } = fault

@@ -8,6 +8,7 @@ import { publish } from '../../src/libraries/files/index.ts'
 import { whileLeader } from '../../src/libraries/leaders/index.ts'
 import { Problems } from '../../src/node/reporting/problems.ts'
 import { troublesOf } from '../../web/page/overview/problems.ts'
+import { settingsOf } from '../../web/server/tab-rights.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { simulatedDevices } from '../support/devices.ts'
 import { wholeList } from '../support/list-patterns.ts'
@@ -214,6 +215,17 @@ t.test('the node of the server has an uptime and a version, like its peers', asy
   await simulation.run(60_000)
   const { now, statuses } = view.viewModel({})
   t.same([Math.round((now - statuses[0].startedAt) / 1_000), statuses[0].version], [60, 'c0ffee'])
+})
+
+t.test('a setting that a tab may not write is listed as such', async (t) => {
+  const { simulation } = await startNodes(t)
+  const network = await simulatedDevices(simulation)
+  network.admit('host', { roles: ['hosts'] })
+  const host = network.node('host')
+  await simulation.runUntil(host.start())
+  const code = { map: 'doors', key: 'code' }
+  const rows = [{ settings: [code, code, { map: 'doors', key: 'card/*' }] }]
+  t.strictSame(settingsOf(host, rows), [{ ...code, isAllowed: false }])
 })
 
 t.test('nodes have their devices, and a device without a node is wrong', async (t) => {

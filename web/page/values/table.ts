@@ -40,7 +40,9 @@ export class SortedTable {
   isFull = false
   column: Column = 'node'
   isDescending = false
-  /** The search text. A row matches if each word occurs in its node name, key, title, value or unit. */
+  /**
+   * The search text. A row matches if each word occurs in its node name, key, title, value or unit.
+   */
   filter = ''
   /** A row stays the same object while its value changes. */
   readonly rows = new Map<number, ValueRow>()

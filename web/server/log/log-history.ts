@@ -88,7 +88,8 @@ function testOf({ search, afterId = 0, before }: LogQuery): (row: LogRow) => boo
 function wordTestOf(word: string): (row: LogRow) => boolean {
   // The fields are JSON, which escapes quotes and backslashes.
   const pattern = patternOf([word, JSON.stringify(word).slice(1, -1)])
-  // Parsing is slow, and only a word with one of these signs can be shown without being in the JSON.
+  // Parsing is slow, and only a word with one of these signs can be shown without being in the
+  // JSON.
   const needsParsing = /[=.:]/.test(word)
   return (row) =>
     pattern.test(row.text) ||
