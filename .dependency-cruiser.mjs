@@ -7,7 +7,7 @@
 const ORDER = {
   '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, chat, descriptions, feeds, files, leaders, links, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < index.ts',
+    'base < zre < zmtp, channels, chat, descriptions, feeds, files, leaders, links, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < jobs, maps < index.ts',
   'protocol/peers/':
     'peer < effects.ts, elections.ts, members.ts, pending-connections.ts < delivery, liveness < dialling < groups.ts, options.ts < peer-machine-state.ts < rules < last-deliveries.ts, sync < harmony.ts',
   'src/':

@@ -1,0 +1,107 @@
+// A job as its host keeps it, the settings of a queue, and the durations that follow from them.
+// Spec: jobs.md.
+
+/** `done`, `cancelled` and `discarded` are final. A `failed` job waits for a person. */
+export const JOB_STATES = [
+  'waiting',
+  'running',
+  'done',
+  'failed',
+  'cancelled',
+  'discarded',
+] as const
+
+/** Where a job stands. */
+export type JobState = 'waiting' | 'running' | 'done' | 'failed' | 'cancelled' | 'discarded'
+
+/** Why the last attempt of a job gave no result. */
+export interface JobFailure {
+  /**
+   * `failed`: the handler threw. `interrupted`: the worker was lost. `invalid`: the worker's schema
+   * refuses the job. `result`: the handler has ended, but its result is invalid or too large.
+   */
+  readonly code: 'failed' | 'interrupted' | 'invalid' | 'result'
+  readonly message: string
+}
+
+/** What the journal keeps of a job. Data and results are texts of payload.ts. */
+export interface StoredJob {
+  readonly id: string
+  /** Rises with each job that is added. */
+  readonly order: number
+  /** Identifies the data, also after the job has ended and its data is gone. */
+  readonly digest: string
+  /** The name of the only worker that may take it. */
+  readonly to?: string | undefined
+  readonly attemptsMax: number
+  state: JobState
+  data?: string | undefined
+  /** The number of the last attempt, or 0. */
+  attempt: number
+  attemptsLeft: number
+  /** In the host's running time: the end of the pause of a waiting job, or when it has ended. */
+  at: number
+  /** The name of the worker of the last attempt. */
+  worker?: string | undefined
+  /** The last attempt, as long as its outcome would count. */
+  lease?: Lease | undefined
+  result?: string | undefined
+  error?: JobFailure | undefined
+}
+
+/** One attempt of a job. */
+export interface Lease {
+  /** Unique among all attempts of all queues. */
+  readonly ticket: string
+  readonly session: string
+  /** The setting at the time of the assignment, which the worker relies on. */
+  readonly lostAfterMs: number
+}
+
+/** The settings of a queue, which its journal keeps. */
+export interface QueueSettings {
+  readonly attemptsMax: number
+  readonly keepMs: number
+  readonly lostAfterMs: number
+  readonly bytesMax: number
+}
+
+export const DEFAULT_SETTINGS: QueueSettings = {
+  attemptsMax: 3,
+  keepMs: 7 * 86_400_000,
+  lostAfterMs: 60_000,
+  bytesMax: 128 * 2 ** 20,
+}
+
+/** Whether a job can no longer change. */
+export function isFinal(state: JobState): boolean {
+  return state === 'done' || state === 'cancelled' || state === 'discarded'
+}
+
+/** Whether a job neither waits nor runs. */
+export function hasEnded(state: JobState): boolean {
+  return state !== 'waiting' && state !== 'running'
+}
+
+/** How often a busy worker and its host hear from each other. */
+export function beatMsOf(lostAfterMs: number): number {
+  return Math.max(250, lostAfterMs / 30)
+}
+
+/**
+ * How long a worker goes on without an answer. The last answer may have come a beat before an
+ * outage, and the nodes need a moment to meet again after it.
+ */
+export function leaseMsOf(lostAfterMs: number): number {
+  return lostAfterMs + 2 * beatMsOf(lostAfterMs)
+}
+
+/** How long a host waits for a worker. The extra beat lets the handler end, and clocks drift. */
+export function silenceMsOf(lostAfterMs: number): number {
+  return leaseMsOf(lostAfterMs) + beatMsOf(lostAfterMs)
+}
+
+/** The pause after a handler has thrown for this many times in a row. */
+export function pauseMsOf(failureCount: number): number {
+  return Math.min(2_000 * 2 ** (failureCount - 1), 300_000)
+}
