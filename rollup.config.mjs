@@ -33,6 +33,7 @@ const LIBRARIES = {
   'src/services/feeds/index': 'src/libraries/feeds/index.ts',
   'src/services/maps/index': 'src/libraries/maps/index.ts',
   'src/services/leaders/index': 'src/libraries/leaders/index.ts',
+  'src/services/jobs/index': 'src/libraries/jobs/index.ts',
   'src/services/mqtt/index': 'src/libraries/mqtt/index.ts',
   'src/devices/index': 'src/libraries/devices/index.ts',
   'src/zeromq/index': 'src/libraries/zeromq/index.ts',

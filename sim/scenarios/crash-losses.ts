@@ -14,7 +14,7 @@ const CRASHES_MAX = 100
 /** Matches Lyre's keys, and its drafts and records beside the files of a program. */
 const OWN_FILE = /^\/etc\/lyre\/|\/\.lyre-/
 /** Matches what a node and its libraries keep in a state folder, which the program may share. */
-const OWN_STATE = /^(lyre-|(feeds|maps|leaders|fences)\/)/
+const OWN_STATE = /^(lyre-|(feeds|jobs|maps|leaders|fences)\/)/
 
 /** Observes a simulation. */
 export class CrashLosses implements HistoryObserver {

@@ -28,6 +28,7 @@ const ENTRIES = [
   'lyre/feeds',
   'lyre/maps',
   'lyre/leaders',
+  'lyre/jobs',
   'lyre/devices',
   'lyre/mqtt',
   'lyre/web',

@@ -294,6 +294,7 @@ t.test('each value that require() returns has a type', async (t) => {
     'lyre/feeds',
     'lyre/maps',
     'lyre/leaders',
+    'lyre/jobs',
     'lyre/devices',
     'lyre/mqtt',
     'lyre/zeromq',

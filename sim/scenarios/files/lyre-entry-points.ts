@@ -29,6 +29,7 @@ const ENTRIES: Readonly<Record<string, () => Promise<object>>> = {
   'lyre/feeds': () => import('../../../src/libraries/feeds/index.ts'),
   'lyre/maps': () => import('../../../src/libraries/maps/index.ts'),
   'lyre/leaders': () => import('../../../src/libraries/leaders/index.ts'),
+  'lyre/jobs': () => import('../../../src/libraries/jobs/index.ts'),
   'lyre/devices': () => import('../../../src/libraries/devices/index.ts'),
   'lyre/zeromq': () => import('../../../src/libraries/zeromq/index.ts'),
   'lyre/zeromq/v5-compat': () => import('../../../src/libraries/zeromq/v5-compat/index.ts'),

@@ -263,6 +263,38 @@ interface Codes {
    */
   'map-behind': Code<'status' | 'event', 'problem'>
 
+  // Jobs.
+
+  /**
+   * A queue has failed jobs. The problem lasts until each is retried or discarded.
+   * @see docs/guide/jobs.md#when-a-job-fails
+   */
+  'job-failed': Code<'status' | 'event', 'problem'>
+  /**
+   * A queue has reached `bytesMax`, and refuses new jobs.
+   * @see docs/reference/jobs.md#limits
+   */
+  'queue-full': Code<'status' | 'event', 'problem'>
+  /**
+   * Several nodes host a queue with the same name, so all of them refuse new jobs.
+   * @see docs/reference/jobs.md#two-hosts
+   */
+  'queue-duplicate': Code<'status' | 'event', 'problem'>
+  /** Jobs have waited for `lostAfterMs`, and no worker that may take them is present. */
+  'queue-unserved': Code<'status', 'warning'>
+  /**
+   * A worker, or a client that waits for a job, has had no answer from the host of its queue for
+   * 30 s. Or a worker without a state folder has stopped before the host had its results.
+   */
+  'queue-unreachable': Code<'status' | 'event', 'warning'>
+  /** The disk of a host or worker refuses to save jobs, or has not answered for 30 s. */
+  'queue-unwritten': Code<'status' | 'event', 'problem'>
+  /**
+   * Loss: the journal of a host or worker was damaged.
+   * @see docs/reference/jobs.md#the-disk
+   */
+  'queue-damaged': Code<'status' | 'event', 'problem'>
+
   // Leaders.
 
   /**

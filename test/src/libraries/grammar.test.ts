@@ -15,6 +15,7 @@ import {
 import { shareYjs } from '../../../src/libraries/documents/yjs.ts'
 import * as feeds from '../../../src/libraries/feeds/index.ts'
 import * as files from '../../../src/libraries/files/index.ts'
+import * as jobs from '../../../src/libraries/jobs/index.ts'
 import * as leaders from '../../../src/libraries/leaders/index.ts'
 import * as maps from '../../../src/libraries/maps/index.ts'
 import * as mqtt from '../../../src/libraries/mqtt/index.ts'
@@ -27,6 +28,7 @@ const EXPORTS = {
   ...services,
   ...feeds,
   ...files,
+  ...jobs,
   ...leaders,
   ...maps,
   ...mqtt,
@@ -37,6 +39,7 @@ const EXPORTS = {
   typedValues,
 }
 const lamp = services.defineService('lamp')
+const picks = jobs.defineQueue('picks')
 const nothing = () => {}
 
 /** How to call each function that opens something. */
@@ -44,6 +47,8 @@ const OPENS = {
   serve: [lamp, { set() {} }],
   openFeed: ['readings'],
   openMap: ['settings'],
+  hostQueue: [picks],
+  work: [picks, nothing],
   openFence: ['pump'],
   watchLeader: ['pump', nothing],
   watchServers: [nothing],
@@ -60,10 +65,12 @@ const OPENS = {
 /** These return a result, or run until their signal is aborted. */
 const OTHERS =
   `all use servers findServers findFeeds listFeeds saveFeed exportFeed deploy deployBack findOffers listOffers signVersion
-  fence findRoles listRoles vote whileLeader findMaps listMaps readHeldMap forgetMqttNode
+  fence findRoles listRoles vote whileLeader findMaps listMaps readHeldMap forgetMqttNode useQueue
   findInstallations logStream registerMetrics typedGroup typedValues`.split(/\s+/)
 const WITHOUT_NODE =
-  'callContext collect defineService inferService methodOf installVersion listVersion'.split(' ')
+  'callContext collect defineQueue defineService inferService methodOf installVersion listVersion'.split(
+    ' ',
+  )
 
 async function house(t, ...names) {
   const { simulation, nodes } = await startNodes(

@@ -1,0 +1,230 @@
+// A worker: asks the hosts of a queue for jobs, runs them, and hands their outcomes back.
+// Spec: jobs.md 5.
+
+import { toHex } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import { type Assignment, readAnswer, WAIT_MS_MAX } from '../../../protocol/jobs/exchange.ts'
+import { type OwedOutcome, WorkerMachine } from '../../../protocol/jobs/worker-machine.ts'
+import type { ResettableTimer, Scope } from '../kit.ts'
+import { Attempt, type Workplace } from './attempt.ts'
+import { workerServiceOf } from './definition.ts'
+import { directoryOf, type HostLink } from './directory.ts'
+import { messageOf } from './errors.ts'
+import type { OutcomeStore } from './outcome-store.ts'
+
+const SESSION_BYTES = 8
+/** Long enough for a held answer with a large job on a slow link. */
+const CALL_MS = WAIT_MS_MAX + 30_000
+const RETRY_MS = 500
+/** A job that ends in this time saves a request, which it would have to wake at once. */
+const SHORT_JOB_MS = 5
+/** The pause of a worker that asks several hosts in turn. */
+const TURN_MS = 100
+const PROGRESS_MS = 200
+/** Timers stand still while the machine sleeps, so leases are checked this often. */
+const CHECK_MS = 1_000
+const UNREACHABLE_MS = 30_000
+/** How long a stopping worker tries to reach its host, if its outcomes are saved and if not. */
+const PARTING_MS = { saved: 2_000, unsaved: 20_000 } as const
+
+export interface WorkerSetup extends Omit<Workplace, 'onProgress'> {
+  readonly concurrency: number
+  /** Undefined without a state folder. */
+  readonly store: OutcomeStore | undefined
+  readonly saved: readonly OwedOutcome[]
+}
+
+export class Worker {
+  readonly #scope: Scope
+  readonly #place: Workplace
+  readonly #store: OutcomeStore | undefined
+  readonly #session: string
+  readonly #machine: WorkerMachine
+  readonly #attempts = new Map<string, Attempt>()
+  readonly #leaseTimer: ResettableTimer
+  readonly #progressTimer: ResettableTimer
+  readonly #restTimer: ResettableTimer
+  readonly #partingTimer: ResettableTimer
+  /** Aborted when the worker no longer talks to hosts. */
+  readonly #parted = new AbortController()
+  readonly #loop: Promise<void>
+  #hosts: readonly HostLink[] = []
+  /** Ends the present wait of the loop, which is a rest or a held answer. */
+  #wake: (() => void) | undefined
+  #isLeaving = false
+  #isUnheard = false
+
+  constructor({ concurrency, store, saved, ...place }: WorkerSetup) {
+    const { scope } = place
+    this.#scope = scope
+    this.#place = { ...place, onProgress: (ticket, value) => this.#handleProgress(ticket, value) }
+    this.#store = store
+    this.#session = toHex(scope.lyre.randomBytes(SESSION_BYTES))
+    this.#machine = new WorkerMachine(this.#session, concurrency, saved)
+    this.#leaseTimer = scope.timer(() => this.#checkLeases())
+    this.#progressTimer = scope.timer(() => this.#wake?.())
+    this.#restTimer = scope.timer(() => this.#wake?.())
+    this.#partingTimer = scope.timer(() => this.#part())
+
+    scope.own(directoryOf(scope.lyre).watch(() => this.#handleHosts()))
+    scope.joinStop({ finishRequests: () => this.#leave(), flush: () => this.#hurry() })
+    scope.own(() => {
+      this.#hurry()
+      this.#part()
+    })
+    this.#handleHosts()
+    this.#loop = this.#run()
+  }
+
+  async close(): Promise<void> {
+    const leaving = this.#leave()
+    this.#hurry()
+    await leaving
+    this.#scope.close()
+    await this.#scope.undone()
+  }
+
+  /** Whether it is leaving, and all its handlers have ended. */
+  get #isDone(): boolean {
+    return this.#isLeaving && this.#machine.runningCount === 0
+  }
+
+  /** Whether a stop would lose outcomes. */
+  get #hasUnsaved(): boolean {
+    return this.#machine.owedCount > 0 && !this.#store?.isWorking
+  }
+
+  async #run(): Promise<void> {
+    for (let turn = 0; !this.#parted.signal.aborted; turn++) {
+      const host = this.#hosts[turn % this.#hosts.length]
+      const wasDone = this.#isDone
+      const restMs =
+        host === undefined ? this.#handleSilence('none is present') : await this.#ask(host)
+      const hasToldAll = host === undefined || (restMs < RETRY_MS && !this.#machine.hasNews)
+      if (wasDone && hasToldAll && !this.#hasUnsaved) break
+      if (restMs > 0 && !this.#parted.signal.aborted) await this.#rest(restMs)
+    }
+
+    if (!this.#hasUnsaved) return
+    const text = `this worker has stopped before the host of ${this.#place.queue.name} had all its results, so their jobs may run again: give it a state folder`
+    this.#scope.emitWarning('queue-unreachable', text)
+  }
+
+  /** @returns how long to rest before the next request. */
+  async #ask(host: HostLink): Promise<number> {
+    const { clock } = this.#scope.lyre
+    const machine = this.#machine
+    const limits = { timeoutMs: CALL_MS, signal: this.#parted.signal }
+    const request = machine.request(host.uuid, clock.uptime())
+    const asking = host.call('exchange', [request], limits)
+    this.#wake = () => {
+      this.#wake = undefined
+      // If this call fails, so does the one that it should end.
+      if (request.mayWait) host.call('wake', [this.#session], limits).catch(() => {})
+    }
+
+    try {
+      const answer = readAnswer(await asking)
+      this.#wake = undefined
+      if (answer.queue === '') return this.#handleSilence(`${host.name} has too many workers`)
+      if (this.#isUnheard) this.#scope.clear('queue-unreachable')
+      this.#isUnheard = false
+      if (this.#scope.isClosed) return 0
+      machine.handleAnswer(answer, clock.uptime())
+      this.#drain()
+
+      if (machine.hasNews) return 0
+      if (answer.assignments.length > 0) return SHORT_JOB_MS
+      return this.#hosts.length > 1 ? TURN_MS : 0
+    } catch (error) {
+      this.#wake = undefined
+      return this.#handleSilence(messageOf(error))
+    }
+  }
+
+  /** @returns how long to rest. */
+  #handleSilence(why: string): number {
+    const subject = this.#place.queue.name
+    const text = `this worker gets no answer from a host of the queue ${subject}: ${why}`
+    const options = { subject, severity: 'warning', afterMs: UNREACHABLE_MS } as const
+    this.#scope.note('queue-unreachable', text, options)
+    this.#isUnheard = true
+    return this.#hosts.length === 0 ? UNREACHABLE_MS : RETRY_MS
+  }
+
+  #rest(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#restTimer.within(ms)
+      this.#wake = () => {
+        this.#wake = undefined
+        this.#restTimer.clear()
+        resolve()
+      }
+    })
+  }
+
+  #drain(): void {
+    const machine = this.#machine
+    for (let effect = machine.pollEffect(); effect; effect = machine.pollEffect()) {
+      if (effect.type === 'start') void this.#start(effect.assignment, effect.queue)
+      else if (effect.type === 'abort') this.#attempts.get(effect.ticket)?.abort(effect.cause)
+      else this.#store?.forget(effect.ticket)
+    }
+    const dueAt = machine.pollTimeout()
+    if (dueAt === NEVER) return
+    this.#leaseTimer.within(Math.min(Math.ceil(dueAt - this.#scope.lyre.clock.uptime()), CHECK_MS))
+  }
+
+  #checkLeases(): void {
+    this.#machine.handleTimeout(this.#scope.lyre.clock.uptime())
+    this.#drain()
+  }
+
+  async #start(assignment: Assignment, queue: string): Promise<void> {
+    const attempt = new Attempt(this.#place, assignment)
+    this.#attempts.set(assignment.ticket, attempt)
+    const outcome = await attempt.run()
+    this.#attempts.delete(assignment.ticket)
+    if (this.#scope.isClosed) return
+
+    await this.#store?.save({ ...outcome, queue })
+    this.#machine.handleOutcome(outcome)
+    this.#handleNews()
+  }
+
+  #handleProgress(ticket: string, value: string): void {
+    this.#machine.handleProgress(ticket, value)
+    this.#progressTimer.within(PROGRESS_MS)
+  }
+
+  #handleHosts(): void {
+    const uuidsOf = (hosts: readonly HostLink[]): string[] => hosts.map(({ uuid }) => uuid)
+    const before = uuidsOf(this.#hosts)
+    this.#hosts = directoryOf(this.#scope.lyre).hostsOf(workerServiceOf(this.#place.queue.name))
+    this.#machine.handleHosts(uuidsOf(this.#hosts))
+    if (before.join() !== uuidsOf(this.#hosts).join()) this.#wake?.()
+  }
+
+  #handleNews(): void {
+    if (this.#isDone) this.#partingTimer.within(PARTING_MS[this.#hasUnsaved ? 'unsaved' : 'saved'])
+    this.#wake?.()
+  }
+
+  /** Resolves when the handlers have ended, and the host has their outcomes or is out of reach. */
+  #leave(): Promise<void> {
+    this.#isLeaving = true
+    this.#machine.leave()
+    this.#handleNews()
+    return this.#loop
+  }
+
+  #hurry(): void {
+    this.#machine.hurry()
+    this.#drain()
+  }
+
+  #part(): void {
+    this.#parted.abort()
+    this.#wake?.()
+  }
+}
