@@ -25,6 +25,7 @@ plain 200 "${bench[@]}" --case whisper --size 100 --rounds 1 --rival "$rivals"
 plain 300 "${bench[@]}" --case aged,collections,launch --rounds 1 --rival net
 plain 300 "${bench[@]}" --case whisper-zero-copy,allocating,roundtrip-sealed,meeting-sealed --size 102400 --rounds 1 --rival libzmq
 plain 300 "${bench[@]}" feeds --rounds 1 --ms 50 --waiting 1000
+plain 300 "${bench[@]}" jobs --rounds 1 --ms 50 --finished 1000
 plain 200 "${bench[@]}" mqtt --case shouts --rounds 1 --shouts 1
 plain 200 "${bench[@]}" sockets --rounds 1 --percent 1 --case request curve-100 import --rival zeromq pyzmq libzmq
 if succeeds test/network/run true; then

@@ -34,6 +34,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
       takes: '[CASE...]',
       command: [join(ROOT, 'test/network/run'), process.execPath],
     },
+    jobs: { about: 'a queue of jobs beside a work queue of nats-server', takes: OPTIONS },
     link: {
       about: 'pictures and commands on a narrow link, beside zenoh and libzmq; needs Linux',
       takes: OPTIONS,
