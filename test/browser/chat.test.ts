@@ -85,3 +85,11 @@ t.test('a page that takes no peers offers no chat', async (t) => {
     'More',
   ])
 })
+
+t.test('an action reads the same for its writer as for the others', async (t) => {
+  const { server, open } = await openSite(t)
+  const page = await open(unfolded(server.url))
+  await type(page, 'Your name', 'bob')
+  await type(page, 'Message', '/me waves')
+  await t.resolves(shows(page, 'Chat', 'bob waves'))
+})

@@ -98,7 +98,8 @@ export class ChatSession {
   async #send(message: string, partner: Recipient | undefined): Promise<void> {
     const { lyre, room } = this
     const where = partner ? `only to ${label(partner.name)}` : label(room)
-    const line = this.#add({ kind: 'own', who: 'You', where, text: message, problem: 'Sending…' })
+    const shown = withActor(message, label(lyre?.name ?? ''))
+    const line = this.#add({ kind: 'own', who: 'You', where, text: shown, problem: 'Sending…' })
     try {
       const count = await (partner
         ? lyre?.whisper(partner.uuid, message)
@@ -146,7 +147,7 @@ export class ChatSession {
     ).trim()
     const who = label(peer.name)
     this.unread++
-    this.#add({ kind: 'other', who, where, text: message.replace(/^\/me\b/, () => who) })
+    this.#add({ kind: 'other', who, where, text: withActor(message, who) })
   }
 
   #add(fields: Omit<ChatLine, 'id' | 'at'>): ChatLine {
@@ -164,6 +165,11 @@ export class ChatSession {
       )
     this.#update()
   }
+}
+
+/** Turns `/me waves` into `ada waves`. */
+function withActor(message: string, who: string): string {
+  return message.replace(/^\/me\b/, () => who)
 }
 
 /** Visitors, such as the node of `lyre web`, only observe, and do not read the chat. */
