@@ -26,6 +26,17 @@ const keys = {
   'card/*': z.string(),
 }
 
+t.test('a setting that is null reads None, as it does in Maps', async (t) => {
+  const { server, open, beaconPort } = await openSite(t)
+  const [{ lyre }] = await createNodes(t, ['door'], { beaconPort, state: newFolder(t) })
+  const limit = z.number().nullable().default(null)
+  await openMap(lyre, 'settings', { keys: { limit }, defaults: true, findMs: 0 })
+  const page = await open(server.url)
+  await t.resolves(shows(page, 'Settings', 'limit None'))
+  await type(page, 'limit', '5')
+  await t.resolves(shows(page, 'Settings', 'Was None'))
+})
+
 t.test('staff change settings on the overview', async (t) => {
   const { server, open, beaconPort } = await openSite(t)
   const [{ lyre }] = await createNodes(t, ['door'], { beaconPort, state: newFolder(t) })

@@ -65,7 +65,9 @@ function Caption({
   )
 }
 
-function stateOf({ row }: InputProps): string {
+/** Null is a choice for a setting, and a missing reading for a device. */
+function stateOf({ row, isSetting }: InputProps): string {
+  if (isSetting && row?.isNull) return 'None'
   return row === undefined || row.isNull ? 'unknown' : formatted(row.text, row).join(' ').trim()
 }
 

@@ -4,6 +4,7 @@ import type { Overview } from '../../shared/operations.ts'
 import type { ViewModel } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
 import { DeclaredSettings, type Setting } from '../operations/map-settings.ts'
+import { inOrder } from '../text-formatting.ts'
 
 /** How long a restarted program has to declare its settings again. */
 const GRACE_MS = 10_000
@@ -41,6 +42,6 @@ export class RecentSettings {
       })
     for (const one of present) this.#seen.set(`${one.map}*${one.key}`, { ...one, at: now })
     for (const [id, { at }] of this.#seen) if (now - at > GRACE_MS) this.#seen.delete(id)
-    return [...this.#seen.values()]
+    return [...this.#seen.values()].sort((one, other) => inOrder(one.map, other.map))
   }
 }

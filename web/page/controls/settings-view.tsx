@@ -230,8 +230,9 @@ function wordsOf(value: unknown, field: Field): string {
   const choices =
     field.kind === 'choice' ? field.choices : field.kind === 'other' ? field.options : []
   const title = choices?.find((choice) => choice.value === value)?.title
+  if (value === null) return title ?? 'None'
   const text = title ?? (typeof value === 'boolean' ? (value ? 'On' : 'Off') : String(value))
-  const format = { ...field, isNumber: typeof value === 'number', isNull: value === null }
+  const format = { ...field, isNumber: typeof value === 'number' }
   return text === '' ? 'empty' : formatted(label(text), format).join(' ').trim()
 }
 
