@@ -5,6 +5,7 @@
 
 import { type } from 'arktype'
 import { createLyre, typedValues } from 'lyre'
+import { defineQueue, useQueue, work } from 'lyre/jobs'
 import { type LeaderOptions, whileLeader } from 'lyre/leaders'
 import { openMap } from 'lyre/maps'
 import {
@@ -160,6 +161,16 @@ defineService<Door>('door', { open: { arguments: z.string() } })
 defineService<Door>('door', { open: { result: z.string() } })
 // Error: ValidatorOf<number>
 defineService<Door>('door', { watch: { result: z.string() } })
+
+const picks = defineQueue('picks', {
+  job: z.string().transform(Number),
+  result: z.object({ tote: z.enum(['red', 'blue']), items: z.array(z.string()) }),
+})
+work(lyre, picks, async (count) => ({ tote: 'red', items: [count.toFixed()] }))
+// Error: Property 'items' is missing
+work(lyre, picks, () => ({ tote: 'red' }))
+// Error: Argument of type 'number' is not assignable to parameter of type 'string'
+useQueue(lyre, picks).add(7)
 
 declare const anyVoters: LeaderOptions
 whileLeader(lyre, 'pump', ({ term }) => term.toFixed(), { voters: ['a', 'b', 'c'] })

@@ -21,7 +21,14 @@ import { directoryOf } from './directory.ts'
 import { Host } from './host.ts'
 import { openOnce } from './opening.ts'
 import { OutcomeStore } from './outcome-store.ts'
-import type { HostOptions, JobHandler, QueueHost, QueueWorker, WorkOptions } from './types.ts'
+import type {
+  HandlerOf,
+  HostOptions,
+  JobHandler,
+  QueueHost,
+  QueueWorker,
+  WorkOptions,
+} from './types.ts'
 import { Worker } from './worker.ts'
 
 export type { JobFailure, JobState } from '../../../protocol/jobs/jobs.ts'
@@ -30,6 +37,7 @@ export { defineQueue, type QueueDefinition, type QueueSchemas } from './definiti
 export { JobError } from './errors.ts'
 export type {
   AddOptions,
+  HandlerOf,
   HostOptions,
   JobContext,
   JobHandler,
@@ -90,10 +98,10 @@ export async function hostQueue(
  * @throws UsageError if an argument is wrong, the node is not started within 10 s, or already works
  *   for the queue; the errors of the disk if the saved results cannot be read.
  */
-export async function work<Job, Result, JobOutput, ResultOutput, Returned extends Result>(
+export async function work<Queue extends QueueDefinition>(
   lyre: Lyre,
-  queue: QueueDefinition<Job, Result, JobOutput, ResultOutput>,
-  handler: JobHandler<JobOutput, Returned>,
+  queue: Queue,
+  handler: HandlerOf<Queue>,
   options: WorkOptions = {},
 ): Promise<QueueWorker> {
   checkNode(lyre, 'work()')

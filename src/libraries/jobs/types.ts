@@ -2,6 +2,7 @@
 
 import type { JobFailure, JobState } from '../../../protocol/jobs/jobs.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
+import type { QueueDefinition } from './definition.ts'
 
 /**
  * The settings of a queue. The host stores them with the jobs, so one that you leave out keeps its
@@ -55,6 +56,12 @@ export type JobHandler<Job, Result> = (
   job: Job,
   context: JobContext,
 ) => Result | PromiseLike<Result>
+
+/** The handler for the jobs of a queue: `HandlerOf<typeof picks>`. */
+export type HandlerOf<Queue> =
+  Queue extends QueueDefinition<unknown, infer Result, infer Job, unknown>
+    ? JobHandler<Job, Result>
+    : never
 
 /** A worker that takes jobs, until close() or the stop of the node. */
 export interface QueueWorker extends AsyncDisposable {
