@@ -49,7 +49,9 @@ async function measure(): Promise<void> {
   await rateOf(task.inFlight, COMPILED_MS)
   await keepInFlight(task.inFlight, () => count >= task.finished)
   const many = await rateOf(task.inFlight, task.ms)
-  tell('rates', { one: await rateOf(1, task.ms), many })
+  const one = await rateOf(1, task.ms)
+  tell('many', { perSecond: many })
+  tell('one', { perSecond: one })
 }
 
 process.on('uncaughtException', fail)

@@ -13,7 +13,7 @@ import { findSystems, type System } from './feeds-systems.ts'
 import { type Figures, mediansOf, parseCount, rounded } from './figures.ts'
 import type { JobTask } from './jobs-node.ts'
 import { programPath } from './paths.ts'
-import { type Line, withPrograms } from './program.ts'
+import { type Program, withPrograms } from './program.ts'
 
 /** A row of the table. */
 interface Row extends Pick<JobTask, 'system' | 'finished'> {
@@ -61,22 +61,25 @@ function findRows(): Row[] {
 
 async function trial({ name, system, finished, broker }: Row): Promise<Figures> {
   const place = { port: await freePort(), folder: mkdtempSync(join(root, 'trial-')) }
-  const { one, many } = await withPrograms(async (start) => {
+  const figures = await withPrograms(async (start) => {
     if (broker !== undefined) {
       // A broker never tells anything, so this only rejects, with its errors, when it ends.
       await Promise.race([start(name, broker(place)).told('nothing'), untilListening(place.port)])
     }
-    const run = (role: JobTask['role'], event: string): Promise<Line> => {
+    const run = (role: JobTask['role']): Program => {
       const task: JobTask = { ...place, system, role, inFlight: MANY, ms, finished }
       const command = [process.execPath, programPath('jobs-node'), JSON.stringify(task)]
-      return start(`${role} of ${name}`, command).told(event, TRIAL_MS)
+      return start(`${role} of ${name}`, command)
     }
-    await run('host', 'ready')
-    await run('worker', 'ready')
-    return await run('client', 'rates')
+    await run('host').told('ready')
+    await run('worker').told('ready')
+    const client = run('client')
+    const many = (await client.told('many', TRIAL_MS)).perSecond as number
+    const one = (await client.told('one')).perSecond as number
+    return { 'one at a time': one, [`${MANY} at once`]: many }
   })
   rmSync(place.folder, { recursive: true })
-  return { 'one at a time': one as number, [`${MANY} at once`]: many as number }
+  return figures
 }
 
 const results = new Map(findRows().map((row): [Row, Figures[]] => [row, []]))
