@@ -54,7 +54,7 @@ function prints(child: Child, part: string): Promise<{ text: string }> {
   return child.heard.next(part, ({ text }) => text?.includes(part))
 }
 
-/** Starts the bell after the controller, the only member of the group that it waits for. */
+/** Starts the bell after the controller, which listens to it. */
 async function startBell(t: Test, controller: Child): Promise<Child> {
   await prints(controller, 'ready')
   const bell = start(t, 'bell')
@@ -71,6 +71,7 @@ async function ringUntil(bell: Child, controller: Child, line: string): Promise<
 t.test('the chime hears the bell', async (t) => {
   await follow('getting-started')
   const chime = start(t, 'chime')
+  await prints(chime, 'ready')
   const bell = start(t, 'bell')
   await prints(bell, 'press Enter')
   bell.type('')

@@ -6,12 +6,15 @@ import type { Child } from '../support/child.ts'
 import { type Machine, Network } from './network.ts'
 
 const [, HELLO] = /```js\n(.*?)```/s.exec(readFileSync('docs/guide/getting-started.md', 'utf8'))
+/** Containers start together, so neither may be in the group yet when the other one shouts. */
+const GREETING = "await lyre.waitForPeers(1, { group: 'NEWS' }); lyre.shout('NEWS', 'hello')"
 const [BRIDGED, PUBLISHED] = readFileSync('docs/guide/networks.md', 'utf8').match(/```yaml.*?```/gs)
 
 /** Runs hello.mjs with the variables of a piece of the Compose file. */
 function startHello(machine: Machine, name: string, yaml: string): Child {
   const variables = Array.from(yaml.matchAll(/(LYRE_\w+): (\S+)/g), ([, key, is]) => `${key}=${is}`)
-  const program = [process.execPath, '--input-type=module', '--eval', HELLO, 'hello.mjs', name]
+  const source = HELLO + GREETING
+  const program = [process.execPath, '--input-type=module', '--eval', source, 'hello.mjs', name]
   return machine.start('env', ...variables, ...program)
 }
 

@@ -33,7 +33,7 @@ async function follow(t: Test, path: string) {
       const own = source.replace("interface: '127.0.0.1'", `$&, beaconPort: ${port}`)
       if (own === source) throw new Error(`${name} does not stay on this machine`)
       // With --eval, process.argv lacks the name of the file.
-      return start(own, [name, ...args])
+      return start(`${own}console.log('started')`, [name, ...args])
     },
     simulated: (name: string): Child => start(sourceOf(name), []),
     sourceOf,
@@ -44,14 +44,25 @@ function prints(child: Child, part: string): Promise<unknown> {
   return child.heard.next(part, ({ text }) => text?.includes(part))
 }
 
-t.test('two nodes of the README see each other enter, shout and whisper', async (t) => {
-  const { program } = await follow(t, 'README.md')
+/** Starts hello.mjs twice, one after the other, and waits for ada's answer. */
+async function greet(t: Test, path: string): Promise<Child[]> {
+  const { program } = await follow(t, path)
   const ada = program('hello.mjs', 'ada')
+  await prints(ada, 'started')
   const bob = program('hello.mjs', 'bob')
-  const printed = (node: Child): string[] => node.heard.items.map(({ text }) => text).toSorted()
-  for (const { heard } of [ada, bob]) await heard.until('3 lines', () => heard.items.length >= 3)
-  t.same(printed(ada), ['bob connected', 'bob shouts to NEWS: hello', 'bob whispers: got it'])
-  t.same(printed(bob), ['ada connected', 'ada shouts to NEWS: hello', 'ada whispers: got it'])
+  await prints(bob, 'got it')
+  return [ada, bob]
+}
+
+function printed(node: Child): string[] {
+  return node.heard.items.map(({ text }) => text).filter((text) => text !== 'started')
+}
+
+t.test('two nodes of the README see each other enter, shout and whisper', async (t) => {
+  const [ada, bob] = await greet(t, 'README.md')
+  await prints(ada, 'shouts')
+  t.strictSame(printed(ada), ['bob connected', 'bob shouts to NEWS: hello'])
+  t.strictSame(printed(bob), ['ada connected', 'ada whispers: got it'])
 
   for (const node of [ada, bob]) {
     node.kill('SIGINT')
@@ -63,13 +74,10 @@ t.test('two nodes of the README see each other enter, shout and whisper', async 
 t.test('the first program of the guide prints what the page shows', async (t) => {
   const path = 'docs/guide/getting-started.md'
   const [, shown] = /```text\n(bob connected.*?)\n```/s.exec(readFileSync(path, 'utf8'))
-  const { program } = await follow(t, path)
-  const ada = program('hello.mjs', 'ada')
-  const bob = program('hello.mjs', 'bob')
-  await ada.heard.until('3 lines', () => ada.heard.items.length >= 3)
+  const [ada, bob] = await greet(t, path)
   bob.kill('SIGINT')
   await prints(ada, 'left')
-  t.same(ada.heard.items.map(({ text }) => text).toSorted(), shown.split('\n').toSorted())
+  t.strictSame(printed(ada), shown.split('\n'))
 })
 
 t.test('the README and the guide show the same hello.mjs', async (t) => {

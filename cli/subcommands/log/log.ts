@@ -89,7 +89,7 @@ export function declare(subcommand: Subcommand): void {
   logOption(
     subcommand,
     '--listen <endpoint>',
-    'where Zyre nodes connect to (default any free port)',
+    'a second port, for publishers in the log format of the ZeroMQ guide (default any free port)',
   )
   const hold = 'how long to wait for older records, to show all in order (default 200ms)'
   logOption(subcommand, '--hold <duration>', hold, parseDuration)

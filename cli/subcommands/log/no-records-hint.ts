@@ -57,7 +57,7 @@ function describeSilence(collector: Collector): string | undefined {
   if (mute.length > 0 || logging.length === 0) {
     sentences.push(
       `If logging is off at ${namesOf(mute) || 'your nodes'}, start them with --log-level info, or createLyre({ log: { level: 'info' } })`,
-      `If it is on: Zyre nodes connect to ${endpoints.join(', ')}, which a firewall may block; choose an open port with --listen`,
+      `Programs that log as in the ZeroMQ guide connect to ${endpoints.join(', ')}, which a firewall may block; choose an open port with --listen`,
     )
   }
 

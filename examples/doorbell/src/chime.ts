@@ -6,3 +6,4 @@ const lyre = await startLyre({ name: 'chime', ...network })
 typedGroup(lyre, 'BELL', Ring).subscribe(({ value }) => {
   console.log(`ding dong at the ${value.door} door`)
 })
+console.log('ready')

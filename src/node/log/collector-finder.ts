@@ -1,6 +1,6 @@
-// Finds the collectors that accept records only at a port of their own, as those of C Zyre do. They
-// announce that port in the header X-ZRELOG. Other collectors get records over their session with
-// this node (log-channel.ts).
+// Finds the collectors that accept records only at a port of their own, as in the ZeroMQ guide.
+// They announce that port in the header X-ZRELOG. Other collectors get records over their session
+// with this node (log-channel.ts).
 // Spec: log.md 5.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'

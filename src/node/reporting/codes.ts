@@ -451,8 +451,8 @@ interface Codes {
    */
   'log-gap': Code<'status', 'problem' | 'warning'>
   /**
-   * A collector of Zyre gets no logs from this node. As an event: the node stops before its records
-   * have reached a collector.
+   * A collector in the format of the ZeroMQ guide gets no logs from this node. As an event: the
+   * node stops before its records have reached a collector.
    * @see docs/reference/logs.md#crash-logs
    */
   'log-unsent': Code<'status' | 'event', 'warning'>

@@ -32,8 +32,9 @@ export interface CollectorOptions {
   /** The least severe level to collect: `error`, `warning`, `info` or `debug`. Default: `info`. */
   readonly level?: LogLevel | undefined
   /**
-   * Where Zyre nodes connect, `tcp://ADDRESS:PORT`: an IPv4 address of this machine or `*` for all,
-   * and a port or `*` for any free one. Nodes that do not run Lyre need an address. Default:
+   * Where publishers in the log format of the ZeroMQ guide connect, as `tcp://ADDRESS:PORT`: an
+   * IPv4 address of this machine or `*` for all, and a port or `*` for any free one. Nodes that do
+   * not run Lyre need an address. Default:
    * `tcp://*:*`, or a loopback address if the node uses only loopback.
    */
   readonly listen?: string | undefined
