@@ -33,6 +33,11 @@ export const EXIT_GROUP = '~lyre/lyre/exit\n'
  * (links.md 8). No node joins it either.
  */
 export const BEHIND_GROUP = '~lyre/lyre/behind\n'
+/**
+ * A SHOUT to this group says how many messages its sender has read before its GOODBYE
+ * (harmony.md 6.13). No node joins it either.
+ */
+export const READ_GROUP = '~lyre/lyre/read\n'
 /** A node is in this group until its program runs (members.md, "The start"). */
 export const STARTING_GROUP = '~lyre/lyre/starting'
 /** A node is in this group from its event `stop` to its goodbye (harmony.md 6). */

@@ -68,13 +68,13 @@ import {
   requestZreConfirmation,
   sendAllLatest,
   sendBehind,
+  sendGoodbye,
   sendGroupChange,
   sendLatest,
   sendZmtpPing,
   sendZrePing,
   shout,
   whisper,
-  write,
 } from './rules/outgoing-messages.ts'
 import { discardMessages, forget } from './rules/peer-cleanup.ts'
 import { handleAnswer, startProbe } from './rules/probe-rules.ts'
@@ -905,14 +905,8 @@ export class Harmony {
     state.connections.stop()
     for (const peer of state.peers.values()) {
       state.greeted.handleForgotten(peer)
-      if (peer.isUp) {
-        // Peers that have not sent a HELLO get none of the waiting messages.
-        if (!peer.present) peer.mailbox.clear()
-        peer.mailbox.push({ type: 'goodbye', bytes: 0, referenceCount: 0 })
-        write(state, peer)
-      } else {
-        discardMessages(state, peer)
-      }
+      if (peer.isUp) sendGoodbye(state, peer)
+      else discardMessages(state, peer)
       if (state.change(peer, 'end')) leave(state, peer, 'stop')
     }
 

@@ -1,6 +1,6 @@
 // What a node still has to deliver when it stops or its process exits. The caller decides how long
 // to wait. This class asks the peers, and says which messages may not have reached them.
-// Spec: harmony.md 6.6 to 6.12.
+// Spec: harmony.md 6.6 to 6.13.
 
 import { NO_BYTES, type Uuid } from '../base/bytes.ts'
 import type { QueuePosition } from '../base/queue-position.ts'
@@ -135,7 +135,9 @@ export class LastDeliveries {
         const isHere = peer.present && peer.epoch === goal.epoch
         const open = isHere ? awaitedOf(this.#state, peer, goal) : undefined
         const last = lastSeen.get(peer)
-        if (!isHere && last !== undefined) exited.push(last)
+        // A peer can confirm messages with its goodbye (harmony.md 6.13).
+        const isLost = !isHere && goal.message > peer.mailbox.confirmedContentCount
+        if (isLost && last !== undefined) exited.push(last)
         if (open === undefined) lastSeen.delete(peer)
         else lastSeen.set(peer, open)
       }

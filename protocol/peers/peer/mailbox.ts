@@ -356,6 +356,11 @@ export class Mailbox {
     written.confirm({ messages, contents: written.contentCount - contents })
   }
 
+  /** The peer leaves, and has read the first `count` messages of this epoch. */
+  confirmFinalCount(count: number): void {
+    this.#written.confirmFinalCount(count)
+  }
+
   /** How many messages of this epoch the peer is known to have received. */
   get confirmedCount(): number {
     return this.#written.settled.messages - this.#written.epochStart
@@ -450,6 +455,11 @@ export class Mailbox {
   /** How many messages of the application were written. */
   get writtenContentCount(): number {
     return this.#written.contentCount
+  }
+
+  /** The position of the last message of the application that the peer has confirmed. */
+  get confirmedContentCount(): number {
+    return this.#written.confirmedContentCount
   }
 
   /** How many messages of the application are confirmed or lost. */

@@ -1,7 +1,7 @@
 // A message on its way to a peer, and the counts of what has become of such messages.
 // Spec: harmony.md 5.7 to 5.10.
 
-import { BEHIND_GROUP, isOfLog, MEMBERS_GROUP } from '../../channels/channels.ts'
+import { BEHIND_GROUP, isOfLog, MEMBERS_GROUP, READ_GROUP } from '../../channels/channels.ts'
 import type { ZreCommand, ZreMessage } from '../../zre/zre.ts'
 
 /**
@@ -63,7 +63,7 @@ export function createMessageCounts(): MessageCounts {
 /** Whether a message came from the application, and so counts in MessageCounts. */
 export function isContent(command: ZreCommand | ZreMessage): boolean {
   if (command.type === 'whisper') return !isOfLog(command.content[0])
-  return (
-    command.type === 'shout' && command.group !== MEMBERS_GROUP && command.group !== BEHIND_GROUP
-  )
+  if (command.type !== 'shout') return false
+  const { group } = command
+  return group !== MEMBERS_GROUP && group !== BEHIND_GROUP && group !== READ_GROUP
 }

@@ -45,6 +45,8 @@ export interface SessionOffer {
 
 /** What the handshakes with one peer have agreed, and how many of its messages have arrived. */
 export class SessionResumption {
+  /** How many of our messages the peer has read, if it has told us that before its GOODBYE. */
+  finalCount: number | undefined = undefined
   #isAgreed = false
   #token: SessionToken | undefined = undefined
   #received = 0
@@ -159,6 +161,7 @@ export class SessionResumption {
 
   /** The session is over. */
   reset(): void {
+    this.finalCount = undefined
     this.#token = undefined
     this.#received = 0
     this.#repeated = 0

@@ -39,6 +39,8 @@ export class WrittenMessages {
   epochStart = 0
   /** The position up to which messages are known to be confirmed or lost. */
   settled = START
+  /** The `contents` of the last confirmation. Unlike `settled`, a loss does not raise it. */
+  confirmedContentCount = 0
   /** The position in BytesInFlight of the last mark(), which goes with a PING. */
   markedBytes = 0
   /** How many ZRE PINGs were written in this epoch. */
@@ -94,6 +96,7 @@ export class WrittenMessages {
     this.#counts.unconfirmed -= contents
     this.#counts.confirmed += contents
     this.settled = mark
+    this.confirmedContentCount = mark.contents
 
     const isAll = mark.contents === this.contentCount
     this.#inFlight.confirm(isAll ? this.#inFlight.position : (mark.bytes ?? 0))
@@ -110,6 +113,17 @@ export class WrittenMessages {
     if (this.#oldestPing === undefined || this.answerCount < this.#oldestPing.number) return
     this.confirm(this.#oldestPing.mark)
     this.#oldestPing = this.answerCount < this.pingCount ? this.#newestPing : undefined
+  }
+
+  /**
+   * The peer leaves, and has read the first `count` messages of this epoch. The position of the
+   * application's messages is known only at the end and at a PING, which a stop sends behind them.
+   */
+  confirmFinalCount(count: number): void {
+    const readCount = this.epochStart + count
+    const ping = this.#newestPing?.mark
+    if (readCount === this.count) this.confirm(this.mark())
+    else if (ping !== undefined && readCount >= ping.messages - 1) this.confirm(ping)
   }
 
   beginEpoch(): void {

@@ -1,7 +1,7 @@
 // Handles the messages of entered peers.
 // Spec: harmony.md 3.5, 4.1 to 4.3, 4.8 and 4.9; elections.md.
 
-import { BEHIND_GROUP, EXIT_GROUP, MEMBERS_GROUP } from '../../channels/channels.ts'
+import { BEHIND_GROUP, EXIT_GROUP, MEMBERS_GROUP, READ_GROUP } from '../../channels/channels.ts'
 import type { ZreMessage } from '../../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from '../elections.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
@@ -16,6 +16,7 @@ import { renew } from './quiet-peer-pings.ts'
  * dead.
  */
 const UNHEARD_MS = 1_000
+const COUNT_BYTES = 8
 
 /**
  * Handles all messages except HELLO and answers to probes. Keep this short, because each message
@@ -55,7 +56,7 @@ export function handleCommand(
       break
 
     case 'goodbye':
-      state.end(peer, { cause: 'goodbye', reason: 'it said GOODBYE' })
+      handleGoodbye(state, peer)
       break
 
     case 'elect':
@@ -94,7 +95,7 @@ export function limitGroups(state: PeerMachineState, newest: PeerRecord): void {
   state.end(peer, { cause: 'refused', reason })
 }
 
-/** A shout to a group that this node has not joined. Three such groups are part of the protocol. */
+/** A shout to a group that this node has not joined. Four such groups are part of the protocol. */
 function handleUnjoinedShout(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -103,7 +104,23 @@ function handleUnjoinedShout(
   if (group === MEMBERS_GROUP) handleMembers(state, peer, content)
   else if (group === EXIT_GROUP) startProbe(state, peer, 'goodbye')
   else if (group === BEHIND_GROUP) handleBehind(state, peer, content[0]?.[0] === 1)
+  else if (group === READ_GROUP) handleRead(peer, content[0])
   else state.count('shout-after-leave')
+}
+
+/**
+ * The count takes effect only with the GOODBYE. Otherwise a peer could confirm messages without
+ * reading them, and so get around the limits of its queue (harmony.md 6.13).
+ */
+function handleRead({ resumption }: PeerRecord, frame: Uint8Array | undefined): void {
+  if (frame?.length !== COUNT_BYTES) return
+  resumption.finalCount = Number(new DataView(frame.buffer, frame.byteOffset).getBigUint64(0))
+}
+
+function handleGoodbye(state: PeerMachineState, peer: PeerRecord): void {
+  const { finalCount } = peer.resumption
+  if (finalCount !== undefined) peer.mailbox.confirmFinalCount(finalCount)
+  state.end(peer, { cause: 'goodbye', reason: 'it said GOODBYE' })
 }
 
 /** The program of a peer has fallen behind, or has caught up (links.md 8.2). */

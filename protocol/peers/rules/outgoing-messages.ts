@@ -1,7 +1,8 @@
 // Queues messages to peers, and asks peers what they have read.
 // Spec: harmony.md 4.8, 4.9, 5.8 and 7.6 to 7.8.
 
-import { BEHIND_GROUP, channelOfGroup, isOfLog } from '../../channels/channels.ts'
+import { Writer } from '../../base/bytes.ts'
+import { BEHIND_GROUP, channelOfGroup, isOfLog, READ_GROUP } from '../../channels/channels.ts'
 import { LITTLE_BYTES } from '../../links/links.ts'
 import type { Frames } from '../../zre/zre.ts'
 import { LARGE_BYTES } from '../delivery/long-queues.ts'
@@ -150,6 +151,22 @@ function requestConfirmation(state: PeerMachineState, peer: PeerRecord): void {
 export function sendBehind(state: PeerMachineState, peer: PeerRecord, isBehind: boolean): void {
   const content = [Uint8Array.of(Number(isBehind))]
   post(state, peer, { type: 'shout', group: BEHIND_GROUP, content, bytes: 0, referenceCount: 0 })
+}
+
+/**
+ * Sends GOODBYE. We answer no PING after it, so a Lyre peer first learns how many of its messages
+ * we have read (harmony.md 6.13).
+ */
+export function sendGoodbye(state: PeerMachineState, peer: PeerRecord): void {
+  const { mailbox, present, resumable, resumption } = peer
+  // Peers that have not sent a HELLO get none of the waiting messages.
+  if (!present) mailbox.clear()
+  else if (resumable) {
+    const content = [new Writer().u64(resumption.received).finish()]
+    mailbox.push({ type: 'shout', group: READ_GROUP, content, bytes: 0, referenceCount: 0 })
+  }
+  mailbox.push({ type: 'goodbye', bytes: 0, referenceCount: 0 })
+  write(state, peer)
 }
 
 /** Sends JOIN or LEAVE to all peers that have our HELLO. */

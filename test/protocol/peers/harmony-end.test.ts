@@ -2,7 +2,8 @@
 // 5.2 and 6.
 
 import t from 'tap'
-import { STOPPING_GROUP } from '../../../protocol/channels/channels.ts'
+import { Writer } from '../../../protocol/base/bytes.ts'
+import { READ_GROUP, STOPPING_GROUP } from '../../../protocol/channels/channels.ts'
 import { BRIDGED_HEADER, BROWSER_HEADER, type ZreCommand } from '../../../protocol/zre/zre.ts'
 import { content, helloOf, Machine, UP, uuidOf } from '../../support/harmony.ts'
 import { wholeList } from '../../support/list-patterns.ts'
@@ -369,6 +370,33 @@ t.test('a peer that announces its stop confirms no later message (harmony.md 6.1
   machine.say(-3, { type: 'goodbye' })
   watch.awaited()
   t.strictSame(names(watch.exited), ['p1', 'p3'])
+})
+
+t.test('a goodbye confirms the messages that its sender has read (harmony.md 6.13)', async (t) => {
+  const machine = new Machine()
+  const { harmony } = machine
+  const tellCount = (peer, frame) =>
+    machine.say(-peer, { type: 'shout', group: READ_GROUP, content: [frame] })
+  const countOf = (count) => new Writer().u64(count).finish()
+  for (const peer of [1, 2, 3, 4, 5]) {
+    machine.enterLyre(peer)
+    harmony.whisper(uuidOf(peer), content('last'), machine.now, undefined, true)
+  }
+  machine.settle()
+  const { writtenCount } = harmony.mailbox(1)
+  const watch = harmony.lastDeliveries.requestConfirmations()
+  machine.settle()
+  const names = (list) => list.map(({ name }) => name)
+
+  tellCount(1, countOf(writtenCount))
+  tellCount(2, countOf(harmony.mailbox(2).writtenCount))
+  tellCount(3, countOf(writtenCount - 1))
+  tellCount(4, countOf(writtenCount).subarray(1))
+  t.equal(watch.awaited().length, 5, 'the count alone confirms nothing')
+
+  for (const peer of [1, 2, 3, 4, 5]) machine.say(-peer, { type: 'goodbye' })
+  t.strictSame(watch.awaited(), [])
+  t.strictSame(names(watch.exited), ['p3', 'p4', 'p5'])
 })
 
 t.test('only a program is waited for as long as it needs (harmony.md 6.8)', async (t) => {

@@ -1,7 +1,7 @@
 // Who waits for a busy link: the turns of senders, the policy keep-latest, and long queues.
 
 import t from 'tap'
-import { BEHIND_GROUP } from '../../../../protocol/channels/channels.ts'
+import { BEHIND_GROUP, READ_GROUP } from '../../../../protocol/channels/channels.ts'
 import { Machine, uuidOf } from '../../../support/harmony.ts'
 
 const PEER = uuidOf(1)
@@ -24,7 +24,7 @@ function shout(machine, bytes, group = 'CAMERA') {
 function sent(machine) {
   return machine
     .effects()
-    .filter(({ command }) => command?.content !== undefined)
+    .filter(({ command }) => command?.content !== undefined && command.group !== READ_GROUP)
     .map(({ connection, command }) => `${connection}:${command.content[0].length}`)
 }
 

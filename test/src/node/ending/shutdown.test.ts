@@ -4,6 +4,7 @@ import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { text } from '../../../../src/node/reporting/events.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
+import { startNodes } from '../../../support/simulation.ts'
 
 async function meet(t) {
   const simulation = new Simulation({ seed: 1 })
@@ -162,4 +163,18 @@ t.test('harmony.md 6.8: a stop gives up on a message that never gets through', a
   ada.whisper(bob.uuid, new Uint8Array(35_000))
   await simulation.runUntil(ada.stop(), { timeoutMs: 360_000 })
   t.match(warnings, wholeList([/^contact-stuck/, /^work-unsent: .* 1 message to bob/]))
+})
+
+t.test('a message is not lost if its receiver stops as soon as it has it', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const [ada, bob] = nodes
+  await simulation.run(2_000)
+  const exited = new Promise((resolve) => ada.once('exit', resolve))
+  bob.on('whisper', ({ content }) => text(content) === 'last' && void bob.stop())
+
+  // After a recent confirmation, the next PING does not leave together with its message.
+  ada.whisper(bob.uuid, 'first')
+  await simulation.run(20)
+  ada.whisper(bob.uuid, 'last')
+  t.has(await simulation.runUntil(exited), { cause: 'goodbye', lost: 0 })
 })
