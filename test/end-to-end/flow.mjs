@@ -25,7 +25,7 @@ const {
 const GROUP = 'FLOW'
 const tell = (line) => process.stdout.write(`${JSON.stringify(line)}\n`)
 const input = createInterface({ input: process.stdin })
-const base = { interface: '127.0.0.1', beaconPort, beaconIntervalMs: 200 }
+const base = { interface: '127.0.0.1', beaconPort, beaconIntervalMs: 200, searchMs: 0 }
 const turn = () => new Promise((resolve) => setImmediate(resolve))
 const asleep = new Int32Array(new SharedArrayBuffer(4))
 
@@ -62,6 +62,8 @@ if (sender !== undefined) {
   await lyre.waitForPeers(sender.peers, { group: GROUP, timeoutMs: 60_000 })
   tell({ event: 'ready' })
   const content = new Uint8Array(sender.bytes)
+  // shout() throws if a single turn of the event loop overflows a queue.
+  const countPerTurn = Math.min(50, Math.ceil(500_000 / sender.bytes))
   let rssMax = 0
   for await (const line of input) {
     const { ms, until } = JSON.parse(line)
@@ -70,7 +72,7 @@ if (sender !== undefined) {
     for (let count = 0; count === 0 || isDue(); count++) {
       lyre.shout(GROUP, content)
       if (sender.waits && lyre.congested({ group: GROUP })) await lyre.drained({ group: GROUP })
-      if (count % 50 === 0) {
+      if (count % countPerTurn === 0) {
         rssMax = Math.max(rssMax, process.memoryUsage.rss())
         await turn()
       }

@@ -9,6 +9,7 @@ import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
 import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../protocol/zmtp/zmtp.ts'
 import { decodeZre } from '../../protocol/zre/zre.ts'
 import type { StreamHandlers } from '../../src/host/host.ts'
+import { BurstError } from '../../src/node/burst-error.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import type { LyreLimits } from '../../src/node/options/options.ts'
 import { EVENT_TYPES, type LyreEvent } from '../../src/node/reporting/events.ts'
@@ -316,7 +317,12 @@ class NodeTrial implements Trial {
     const many = random.once(8)
     for (let count = many ? 5 : 1; count > 0; count--) {
       const frame = many ? LARGE : new Uint8Array(sizeOf(random))
-      this.#victim.whisper(attacker.uuid, [frame, new Uint8Array(3)])
+      try {
+        this.#victim.whisper(attacker.uuid, [frame, new Uint8Array(3)])
+      } catch (error) {
+        // The queues of a trial are so short that this loop can be a burst.
+        if (!(error instanceof BurstError)) throw error
+      }
     }
     if (random.once(8)) this.#victim.shout(random.pick(GROUPS.slice(0, 4)), this.#toHonest.say())
   }

@@ -125,6 +125,7 @@ function stop(seat: Seat, options: { readonly lingerMs?: number } = {}): void {
   seat.turn = seat.turn.then(async () => {
     stopped.add(seat.lyre.name)
     await seat.lyre.stop(options)
+    seat.observer.handleStopped()
     for (const peer of seat.observer.unconfirming) unconfirming.push([seat.lyre.name, peer])
     seat.observer.unconfirming.clear()
     const { peers, connections } = seat.lyre.diagnostics()

@@ -49,6 +49,7 @@ function faultsOf(...events: readonly LyreEvent[]): string[] {
   const nobody = { shout: () => 0, whisper: () => 0 }
   const observer = new Observer(nobody, (text) => faults.push(text))
   for (const event of events) observer.see(event)
+  if (events.at(-1)?.type === 'stop') observer.handleStopped()
   return faults
 }
 

@@ -82,11 +82,8 @@ export class Observer {
 
   see(event: LyreEvent): void {
     count(this.counts, event.type === 'exit' ? `exit ${event.cause}` : event.type)
-    if (event.type === 'stop') {
-      if (this.contacts.size > 0) this.#fault(`stop, and ${this.contacts.size} had no exit`)
-      this.contacts.clear()
-      return
-    }
+    // Exits can follow this event, so handleStopped() checks them.
+    if (event.type === 'stop') return
     if (event.type === 'warning') {
       this.#warn(event)
       return
@@ -102,6 +99,12 @@ export class Observer {
     if (contact === undefined) return
     if (contact.name !== peer.name) this.#fault(`${contact.name} became ${peer.name}`)
     this.#during(event, contact)
+  }
+
+  /** The promise of stop() has resolved. */
+  handleStopped(): void {
+    if (this.contacts.size > 0) this.#fault(`stop, and ${this.contacts.size} had no exit`)
+    this.contacts.clear()
   }
 
   #warn({ code, text }: Extract<LyreEvent, { type: 'warning' }>): void {

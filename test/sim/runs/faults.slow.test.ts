@@ -61,9 +61,11 @@ for (const fidelity of FIDELITIES) {
     t.not(again.uuid, bob.uuid)
     await again.start()
     await simulation.run(12_000)
-    const heard = told.take('ada', 'bob')
-    t.same(heard.filter((event) => event === 'enter').length, 1)
-    t.same(heard.filter((event) => event.startsWith('exit')).length, 1)
+    t.ok(told.take('ada', 'bob').includes('enter'))
+
+    // Another machine may have got the address, so the old node gets the time to return.
+    await simulation.run(20_000)
+    t.match(told.take('ada', 'bob'), wholeList([/^exit/]))
     t.same(
       ada.peers().map(({ uuid }) => uuid),
       [again.uuid],

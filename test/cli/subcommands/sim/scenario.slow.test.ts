@@ -39,7 +39,7 @@ t.test(
     const file = join(folder, 'src/heater.ts')
     const heater = readFileSync(file, 'utf8') + blockOf(guide, 'import { existsSync')
     writeFileSync(file, heater)
-    t.match(await play(), { code: 1, text: /heater threw SyntaxError.*\n +at .*heater\.ts:41:/ })
+    t.match(await play(), { code: 1, text: /heater threw SyntaxError.*\n +at .*heater\.ts:42:/ })
 
     const [, fix] = /With\s`(saveFile.*?)`\sin\splace/.exec(guide)
     const fixed = heater.replace(/writeFileSync\(.*?\)\)/, fix)
