@@ -83,13 +83,21 @@ export async function serveMetrics(
   errors.write(`lyre: metrics are at http://${host}:${port}${PATH}\n`)
 }
 
+/** Bundlers accept a missing package only if its import stands directly inside a `try`. */
 async function loadPromClient(): Promise<PromClient> {
-  for (const load of [() => import('@prometheus-io/client'), () => import('prom-client')]) {
-    try {
-      return (await load()).default
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
-    }
+  const ignoreIfMissing = (error: unknown): void => {
+    if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
+  }
+
+  try {
+    return (await import('@prometheus-io/client')).default
+  } catch (error) {
+    ignoreIfMissing(error)
+  }
+  try {
+    return (await import('prom-client')).default
+  } catch (error) {
+    ignoreIfMissing(error)
   }
   throw new UsageError(
     '--metrics needs the package @prometheus-io/client or prom-client: npm install @prometheus-io/client',
