@@ -4,7 +4,7 @@
  * nothing is left at the end.
  */
 
-import type { PeerEvent } from '../../protocol/peers/effects.ts'
+import type { Effect, PeerEvent } from '../../protocol/peers/effects.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
 import { HARMONY_LIMITS } from '../../protocol/peers/options.ts'
 import type { ConnectionId } from '../../protocol/peers/peer/connection-states.ts'
@@ -268,14 +268,10 @@ class HarmonyTrial implements Trial {
     if (connection !== undefined) this.#lose(connection, random.pick(['lost', 'lost', 'refused']))
   }
 
-  #lose(connection: Connection, type: string): void {
+  #lose(connection: Connection, type: 'lost' | 'refused'): void {
     this.#connections.delete(connection.id)
     this.#input(undefined, `${type} ${connection.id}`)
-    this.#harmony.handleConnection(
-      connection.id,
-      { type, reason: type } as { type: string },
-      this.#now,
-    )
+    this.#harmony.handleConnection(connection.id, { type, reason: type }, this.#now)
     this.#wait(0)
   }
 
@@ -289,7 +285,7 @@ class HarmonyTrial implements Trial {
 
   #measured({ id }: Connection): void {
     this.#input(undefined, `measured ${id}`)
-    const change = { type: 'pong', roundTripMs: 1 }
+    const change = { type: 'pong', roundTripMs: 1 } as const
     this.#harmony.handleConnection(id, change, this.#now)
     this.#wait(0)
   }
@@ -368,16 +364,11 @@ class HarmonyTrial implements Trial {
   }
 
   #see(effect: Effect): void {
-    const { type, connection: id = 0, endpoint = '' } = effect
-    switch (type) {
+    const id = 'connection' in effect ? effect.connection : 0
+    switch (effect.type) {
       case 'dial':
         expect(id > 0 && !this.#connections.has(id), 'each dial has a number of its own')
-        this.#connections.set(id, { id, endpoint, ...NEW })
-        break
-
-      case 'send':
-        expect(id > 0, 'mailboxes are written to, and nothing else')
-        expect(this.#connections.get(id)?.up === true, 'who is written to is up')
+        this.#connections.set(id, { id, endpoint: effect.endpoint, ...NEW })
         break
 
       case 'write': {
@@ -403,7 +394,7 @@ class HarmonyTrial implements Trial {
         break
 
       default:
-        if ('peer' in effect) this.#grammar.hear(effect as unknown as PeerEvent)
+        if ('peer' in effect) this.#grammar.hear(effect as PeerEvent)
     }
   }
 
