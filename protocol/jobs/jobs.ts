@@ -101,7 +101,10 @@ export function silenceMsOf(lostAfterMs: number): number {
   return leaseMsOf(lostAfterMs) + beatMsOf(lostAfterMs)
 }
 
-/** The pause after a handler has thrown for this many times in a row. */
+/**
+ * The pause after a handler has thrown for this many times in a row. It grows so fast that three
+ * attempts outlast a dropout of the WiFi, or the restart of a server that the handler needs.
+ */
 export function pauseMsOf(failureCount: number): number {
-  return Math.min(2_000 * 2 ** (failureCount - 1), 300_000)
+  return Math.min(2_000 * 10 ** (failureCount - 1), 300_000)
 }

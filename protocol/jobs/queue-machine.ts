@@ -186,7 +186,10 @@ export class QueueMachine<Call> {
     const held = new Set(request.held)
     for (const job of session.running) {
       const { ticket } = job.lease as Lease
-      if (!held.has(ticket)) this.#settle({ ticket, type: 'released' }, now)
+      if (held.has(ticket)) continue
+      // No handler has seen this attempt, so the next one gets its number.
+      this.#settle({ ticket, type: 'released' }, now)
+      this.#change(job, { attempt: job.attempt - 1 })
     }
 
     const beatMs = held.size > 0 ? beatMsOf(this.#settings.lostAfterMs) : WAIT_MS_MAX
@@ -331,7 +334,7 @@ export class QueueMachine<Call> {
         break
       case 'released': {
         const attemptsLeft = Math.min(job.attemptsLeft + 1, job.attemptsMax)
-        this.#change(job, { state: 'waiting', at: 0, attempt: job.attempt - 1, attemptsLeft })
+        this.#change(job, { state: 'waiting', at: 0, attemptsLeft })
         break
       }
       case 'result':

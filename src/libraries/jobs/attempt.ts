@@ -5,7 +5,7 @@ import { decodePayload, encodePayload, NOTE_LENGTH_MAX } from '../../../protocol
 import type { AbortCause } from '../../../protocol/jobs/worker-machine.ts'
 import { noteDone, type Scope, UsageError } from '../kit.ts'
 import { type QueueDefinition, toPayload, toValidPayload, validate } from './definition.ts'
-import { messageOf } from './errors.ts'
+import { messageOf, messageWithCauseOf } from './errors.ts'
 import type { JobContext, JobHandler } from './types.ts'
 
 const REASONS: Readonly<Record<AbortCause, string>> = {
@@ -89,7 +89,7 @@ export class Attempt {
   #failure(type: 'invalid' | 'failed' | 'result', error: unknown): Outcome {
     const { scope, queue } = this.#place
     const { ticket, id, attempt } = this.#assignment
-    const message = messageOf(error)
+    const message = messageWithCauseOf(error)
     const text = `attempt ${attempt} of the job ${id} of the queue ${queue.name} has failed: ${message}`
     const subject = queue.name
     scope.warn('handler-failed', text, { subject, topic: subject, severity: 'warning', error })

@@ -66,9 +66,9 @@ export class ClientService {
     const { machine } = this.#host
     const methods: Endpoint = {
       add: (_, job, options) => this.#add(job, (options ?? {}) as Options),
-      get: (_, id) => this.#get(checkWord('id', id)),
+      get: (_, id) => this.#get(checkId(id)),
       list: (_, options) => this.#list((options ?? {}) as Options),
-      result: (_, id) => this.#result(checkWord('id', id)),
+      result: (_, id) => this.#result(checkId(id)),
       changes: (_, interests, mayWait) =>
         this.#changes(checkInterests(interests), mayWait === true),
       cancel: (_, id) => this.#change(id, 'cancelled', (job, now) => machine.cancel(job, now)),
@@ -99,7 +99,7 @@ export class ClientService {
   async #add(value: unknown, options: Options): Promise<string> {
     refuseUnknownOptions<object>('add()', options, { id: true, to: true })
     const { machine, journal, problems } = this.#host
-    const id = checkWord('id', options.id ?? randomJobId(this.#lyre))
+    const id = checkId(options.id ?? randomJobId(this.#lyre))
     const to = options.to === undefined ? undefined : checkWord('to', options.to)
     const given = toPayload(this.#queue, 'job', value)
     const identity = { id, to, digest: digestOf(this.#hash, given) }
@@ -193,7 +193,7 @@ export class ClientService {
     change: (job: Job, now: number) => boolean,
   ): Promise<JobStatus> {
     const { name } = this.#queue
-    const id = checkWord('id', given)
+    const id = checkId(given)
     const job = this.#host.machine.jobs.get(id)
     if (job === undefined) throw unknownJob(name, id)
     if (this.#host.journal.failure !== undefined) throw this.#host.journal.failure
@@ -221,6 +221,11 @@ export function inTurn<Value>(
   // It may reject before its turn, which must not count as unhandled.
   settled.catch(() => {})
   return turns.take(() => settled)
+}
+
+/** `lyre call` sends an id such as 17 as a number. */
+function checkId(id: unknown): string {
+  return checkWord('id', Number.isSafeInteger(id) ? String(id) : id)
 }
 
 function checkInterests(interests: unknown): readonly Interest[] {

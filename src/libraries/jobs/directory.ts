@@ -15,6 +15,12 @@ import {
 } from '../services/index.ts'
 import { JobError, messageOf } from './errors.ts'
 
+/**
+ * The timeout of a call that would be repeated until it gets through. Repeating a large job or
+ * result only makes a slow link slower, and a call also ends when its host exits.
+ */
+export const TRANSFER_MS = 600_000
+
 /** The node that has made a call. */
 export interface Caller {
   readonly peer: { readonly uuid: string; readonly name: string }

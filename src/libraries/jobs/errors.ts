@@ -31,6 +31,14 @@ export function stoppedBefore(queue: string, id: string | undefined): JobError {
   return new JobError('stop', `this node stopped before the queue ${queue} answered`, id)
 }
 
+/** As messageOf(), with the message of the cause, because `fetch failed` alone explains nothing. */
+export function messageWithCauseOf(thrown: unknown): string {
+  const message = messageOf(thrown)
+  if (!(thrown instanceof Error && thrown.cause instanceof Error)) return message
+  const cause = messageOf(thrown.cause)
+  return message.includes(cause) ? message : `${message}: ${cause}`.slice(0, NOTE_LENGTH_MAX)
+}
+
 /** The message of what was thrown, as it may be saved and sent. */
 export function messageOf(thrown: unknown): string {
   try {

@@ -15,6 +15,11 @@ const PASSING: readonly unknown[] = ['unserved', 'exit', 'lost', 'busy', 'closed
 /** Calls a method at one host. */
 export type CallHost = (method: string, ...args: readonly unknown[]) => Promise<unknown>
 
+interface PersistLimits extends CallLimits {
+  /** The timeout of each call, in place of the time that is left. */
+  readonly callMs?: number
+}
+
 export class HostCaller {
   readonly #lyre: Lyre
   readonly #queue: string
@@ -33,7 +38,7 @@ export class HostCaller {
    * @throws JobError; the reason of the signal.
    */
   async persist<Result>(
-    { timeoutMs, signal }: CallLimits,
+    { timeoutMs, callMs, signal }: PersistLimits,
     id: string | undefined,
     act: (hosts: readonly CallHost[]) => Promise<Result>,
   ): Promise<Result> {
@@ -44,7 +49,7 @@ export class HostCaller {
     const callerOf =
       (host: HostLink): CallHost =>
       (method, ...args) =>
-        host.call(method, args, { timeoutMs: leftMs(), signal })
+        host.call(method, args, { timeoutMs: callMs ?? leftMs(), signal })
 
     let failure: unknown
     do {

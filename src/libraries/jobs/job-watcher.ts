@@ -3,7 +3,7 @@
 
 import { codeOf, type Lyre, onAbort, Scope, TimeoutError } from '../kit.ts'
 import { INTERESTS_MAX } from './client-service.ts'
-import type { CallLimits } from './directory.ts'
+import { type CallLimits, TRANSFER_MS } from './directory.ts'
 import { JobError, messageOf, stoppedBefore, unknownJob } from './errors.ts'
 import type { CallHost, HostCaller } from './host-caller.ts'
 import type { Interest, JobNews } from './job-views.ts'
@@ -13,7 +13,7 @@ const GROUP_SIZE = 64
 /** With this many open calls, new waits gather for GATHER_MS. */
 const CALLS_MAX = 64
 const GATHER_MS = 100
-/** After this time without an answer, the host is reported as unreachable. */
+/** After this time without a call that gets through, the host is reported as unreachable. */
 const SILENCE_MS = 30_000
 
 type KnownNews = JobNews & Required<Pick<JobNews, 'status'>>
@@ -83,7 +83,7 @@ export class JobWatcher {
 
   async #ask(waits: readonly Wait[]): Promise<void> {
     const interests = waits.map(({ interest }) => interest)
-    const limits = { timeoutMs: SILENCE_MS, signal: undefined }
+    const limits = { timeoutMs: SILENCE_MS, callMs: TRANSFER_MS, signal: undefined }
     const open = new Set(waits)
     let news: readonly JobNews[] = []
     this.#callCount++

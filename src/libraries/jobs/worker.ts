@@ -3,18 +3,16 @@
 
 import { toHex } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
-import { type Assignment, readAnswer, WAIT_MS_MAX } from '../../../protocol/jobs/exchange.ts'
+import { type Assignment, readAnswer } from '../../../protocol/jobs/exchange.ts'
 import { type OwedOutcome, WorkerMachine } from '../../../protocol/jobs/worker-machine.ts'
 import type { ResettableTimer, Scope } from '../kit.ts'
 import { Attempt, type Workplace } from './attempt.ts'
 import { workerServiceOf } from './definition.ts'
-import { directoryOf, type HostLink } from './directory.ts'
+import { directoryOf, type HostLink, TRANSFER_MS } from './directory.ts'
 import { messageOf } from './errors.ts'
 import type { OutcomeStore } from './outcome-store.ts'
 
 const SESSION_BYTES = 8
-/** Long enough for a held answer with a large job on a slow link. */
-const CALL_MS = WAIT_MS_MAX + 30_000
 const RETRY_MS = 500
 /** A job that ends in this time saves a request, which it would have to wake at once. */
 const SHORT_JOB_MS = 5
@@ -114,7 +112,7 @@ export class Worker {
   async #ask(host: HostLink): Promise<number> {
     const { clock } = this.#scope.lyre
     const machine = this.#machine
-    const limits = { timeoutMs: CALL_MS, signal: this.#parted.signal }
+    const limits = { timeoutMs: TRANSFER_MS, signal: this.#parted.signal }
     const request = machine.request(host.uuid, clock.uptime())
     const asking = host.call('exchange', [request], limits)
     this.#wake = () => {

@@ -165,7 +165,7 @@ t.test(
     const second = take('ada')
     t.has(second, { id: 'a', attempt: 1, ticket: 'r.2', isOnce: true })
     report('ada', second, 'released')
-    t.has(take('bob'), { id: 'a', attempt: 1 })
+    t.has(take('bob'), { id: 'a', attempt: 2 }, 'the next handler learns of the one that began')
   },
 )
 
@@ -230,8 +230,8 @@ t.test('jobs.md 4.2: failing jobs pause ever longer, and block no other', async 
   t.equal(take('ada'), undefined)
   pass(1)
   report('ada', take('ada'), 'failed')
-  t.equal(job('a').at, 6_000)
-  pass(4_000)
+  t.equal(job('a').at, 22_000)
+  pass(20_000)
   report('ada', take('ada'), 'failed', { message: 'jammed' })
   t.has(job('a'), { state: 'failed', data: '1', error: { code: 'failed', message: 'jammed' } })
   report('ada', take('ada'), 'interrupted')

@@ -99,7 +99,7 @@ t.test('a job that throws three times stays as a problem until retry or discard'
   for (const id of ['a', 'b']) await t.rejects(result(id), { code: 'failed', message: /is empty$/ })
   t.same(
     [times[1] - times[0], times[2] - times[1]].map((ms) => Math.round(ms / 1_000)),
-    [2, 4],
+    [2, 20],
   )
   t.match(await until(queue.list({ state: 'failed' })), [
     { job: { item: 'a' }, attempt: 3 },
@@ -113,6 +113,15 @@ t.test('a job that throws three times stays as a problem until retry or discard'
   await t.rejects(result('b'), { code: 'discarded' })
   await t.rejects(until(queue.retry('a')), { code: 'state', message: /because it is done/ })
   t.same(codesOf(office), [])
+})
+
+t.test('the error of a job names the cause of what its handler has thrown', async (t) => {
+  const { add, worker, result } = await openWarehouse(t, { attemptsMax: 1 })
+  const cause = new Error('connect ECONNREFUSED')
+  await worker('ada', ({ id }) => Promise.reject(new Error(id, { cause })))
+  await t.rejects(result(await add('fetch failed')), /: fetch failed: connect ECONNREFUSED$/)
+  const whole = 'no printer: connect ECONNREFUSED'
+  await t.rejects(result(await add(whole)), /has failed: no printer: connect ECONNREFUSED$/)
 })
 
 t.test('a client watches the progress of a job, and cancels it', async (t) => {

@@ -101,10 +101,15 @@ export class Ledger {
   checkEnd(listed): void {
     if (listed.length !== this.#jobs.size) this.faults.push(`${listed.length} jobs are left`)
     for (const { id, state, attempt, result, error } of listed) {
-      const last = this.#jobs.get(id).runs.at(-1)
+      const { runs } = this.#jobs.get(id)
+      const last = runs.at(-1)
       this.noteOutcome(id, state === 'done' ? result : (error?.code ?? state))
       if (state === 'done') continue
-      if (attempt !== this.#attemptsMax) this.#fail(id, `is ${state} after attempt ${attempt}`)
+      // A stop gives its attempt back, unless the host does not hear of it in time.
+      const releasedCount = runs.filter((run) => run.isStopped && run.hasThrown).length
+      if (attempt < this.#attemptsMax || attempt > this.#attemptsMax + releasedCount) {
+        this.#fail(id, `is ${state} after attempt ${attempt}`)
+      }
       const hasResult = last?.attempt === attempt && !last.hasThrown && !this.#isWiped(last)
       if (hasResult) this.#fail(id, 'has failed, although its last attempt has a result')
     }
@@ -116,8 +121,7 @@ export class Ledger {
     if (this.#jobs.get(id).isDone) this.#fail(id, 'runs after a client has got its result')
     if (this.#isLive(before) && !before.signal.aborted) this.#fail(id, 'has two workers')
 
-    const isReleased = before.isStopped && before.hasThrown
-    if (run.attempt < before.attempt + (isReleased ? 0 : 1)) this.#fail(id, 'repeats an attempt')
+    if (run.attempt <= before.attempt) this.#fail(id, 'repeats an attempt')
     if (before.hasThrown) this.seen.add('after throw')
     else if (this.#isWiped(before)) this.seen.add('after death')
     else if (this.#wasGone(before)) this.seen.add('after outage')

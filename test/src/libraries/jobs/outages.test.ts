@@ -61,6 +61,15 @@ t.test('a worker that is cut off is aborted before another gets the job', async 
   t.same(await result('a'), { by: 'bob' })
 })
 
+t.test('a large job and its result may each need almost a minute on a slow link', async (t) => {
+  const network = { links: { bandwidthBytes: 18_000 } }
+  const { worker, office, until, result, starts } = await openWarehouse(t, {}, picks, network)
+  await worker('ada', (_context, _sleep, { item }) => ({ by: item }))
+  const item = 'x'.repeat(1_000_000)
+  await until(useQueue(office, picks).add({ item }, { id: 'a' }))
+  t.same([(await result('a')).by.length, starts], [item.length, ['ada a 1']])
+})
+
 t.test('a worker that has fallen silent gets no job', async (t) => {
   const { simulation, add, worker, result, run, starts } = await openWarehouse(t)
   for (const name of ['ada', 'bob']) await worker(name).then(() => run(2_000))
@@ -114,7 +123,7 @@ for (const [how, handle] of Object.entries({
     await worker('bob')
     await until(ada.stop())
     await run(2_000)
-    t.same([starts, await result('a')], [['ada', 'bob a 1'], { by: 'bob' }])
+    t.same([starts, await result('a')], [['ada', 'bob a 2'], { by: 'bob' }])
   })
 }
 

@@ -34,6 +34,17 @@ t.test('lyre call adds, lists and cancels jobs, and gets results', async (t) => 
   t.has(await call('picks.result', 'a'), { code: 0, text: '{"by":"ada"}' })
 })
 
+t.test('lyre call takes the number of an order as its id', async (t) => {
+  const { simulation, add } = await openWarehouse(t)
+  const call = (...args) => lyre(['call', ...args], { simulation })
+  await add('17')
+  t.match((await call('picks.get', '17')).text, /"id":"17"/)
+  t.match((await call('picks.cancel', '17')).text, /"state":"cancelled"/)
+  t.match((await call('picks.result', '17')).errors, /the job 17 .* was cancelled/)
+  t.match((await call('picks.add', '{"item":"a"}', '{"id":17}')).errors, /already has a job 17/)
+  t.match((await call('picks.get', '17.5')).errors, /id has to be a string/)
+})
+
 t.test('lyre status shows a failed job', async (t) => {
   const { simulation, worker, add, result } = await openWarehouse(t, { attemptsMax: 1 })
   await worker('ada', () => Promise.reject(new Error('jammed')))

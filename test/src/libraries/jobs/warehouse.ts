@@ -17,8 +17,13 @@ export function untilAborted(signal): Promise<never> {
 export const codesOf = (lyre) => lyre.problems().map(({ code }) => code)
 
 /** It has a host on the machine `office`, and a client on the machine `shop`. */
-export async function openWarehouse(t, options = {}, definition = picks) {
-  const simulation = new Simulation({ seed: 1, fidelity: 'message' })
+export async function openWarehouse(
+  t,
+  options = {},
+  definition = picks,
+  network = { fidelity: 'message' },
+) {
+  const simulation = new Simulation({ seed: 1, ...network })
   t.teardown(() => simulation.stop())
   const until = (promise) => simulation.runUntil(Promise.resolve(promise), { timeoutMs: 900_000 })
 
