@@ -39,6 +39,11 @@ const ABSENT_WAIT_MS = 250
 /** Time between two dials to a present peer once several dials have not found it. */
 const MISSING_WAIT_MS = 500
 /**
+ * The same, for a peer that is kept only because it may have moved. Each reboot of a machine leaves
+ * such a peer, and each dial costs the new node there a handshake.
+ */
+const MOVED_WAIT_MS = 2_000
+/**
  * How long a missing peer is kept at most without a sign of life, so that long timeouts do not hide
  * a crash.
  */
@@ -213,8 +218,15 @@ function handleAbsence(state: PeerMachineState, peer: PeerRecord, failure: DialF
     state.end(peer, { cause, reason })
   } else if (!endIfGone(state, peer)) {
     if (isMissing) state.missing.add(peer)
-    state.dials.waitUntil(peer, state.now + (isMissing ? MISSING_WAIT_MS : ABSENT_WAIT_MS))
+    state.dials.waitUntil(peer, state.now + redialWaitMs(state, peer))
   }
+}
+
+function redialWaitMs({ now }: PeerMachineState, { addressBook, liveness }: PeerRecord): number {
+  const { missingSince } = addressBook
+  if (missingSince === undefined) return ABSENT_WAIT_MS
+  const missingMs = now - Math.max(missingSince, liveness.lastAt)
+  return missingMs < MISSING_MS_MAX ? MISSING_WAIT_MS : MOVED_WAIT_MS
 }
 
 /**

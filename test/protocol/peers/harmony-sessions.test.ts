@@ -123,6 +123,15 @@ t.test('a peer whose address another machine has got may return (harmony.md 5.7)
   t.strictSame(events, ['evasive p1', 'exit p1 expired'])
 })
 
+t.test('a peer that may have moved is soon dialled only every 2 s (harmony.md 5.7)', async (t) => {
+  const machine = met()
+  const reset = { type: 'lost', reason: 'read ECONNRESET' } as const
+  refuse(machine, [...machine.link(-1, reset), ...machine.link(1, reset)], 10_000)
+  const before = machine.diagnostics().counters['dial-failed']
+  refuse(machine, machine.at(10_000), 20_000)
+  t.equal(machine.diagnostics().counters['dial-failed'] - before, 5)
+})
+
 t.test('a peer that says goodbye and stops listening exits at once (harmony.md 5.7)', async (t) => {
   const machine = met()
   machine.harmony.handleGoodbyeHint(uuidOf(1), machine.now)
