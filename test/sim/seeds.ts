@@ -127,4 +127,23 @@ export const SEEDS: readonly KeptSeed[] = [
     wifi: { standard: 'n', broadcastLoss: 0.05 },
     found: 'checker: it gave a dead peer, whose HELLO was read late, no time to expire',
   },
+  {
+    seed: 359_834_256_446,
+    workload: 'soak',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    found: 'node: it dialled each earlier run of a rebooted machine twice a second for 30 s',
+  },
+  {
+    seed: 359_834_256_565,
+    workload: 'hostile',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    wifi: { standard: 'n', basicRateMbps: 6, broadcastLoss: 0.05 },
+    found: 'node: the count before a goodbye was about an earlier HELLO, and confirmed too much',
+  },
 ]

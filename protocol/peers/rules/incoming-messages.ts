@@ -118,8 +118,11 @@ function handleRead({ resumption }: PeerRecord, frame: Uint8Array | undefined): 
 }
 
 function handleGoodbye(state: PeerMachineState, peer: PeerRecord): void {
-  const { finalCount } = peer.resumption
-  if (finalCount !== undefined) peer.mailbox.confirmFinalCount(finalCount)
+  const { mailbox, resumption, epoch, uuid } = peer
+  // After several HELLOs, the peer may be counting from an earlier one (harmony.md 5.19).
+  const isAboutLast = mailbox.confirmedCount > 0 || (epoch <= 1 && !state.greeted.has(uuid))
+  if (resumption.finalCount !== undefined && isAboutLast)
+    mailbox.confirmFinalCount(resumption.finalCount)
   state.end(peer, { cause: 'goodbye', reason: 'it said GOODBYE' })
 }
 
