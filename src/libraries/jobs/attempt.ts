@@ -14,6 +14,9 @@ const REASONS: Readonly<Record<AbortCause, string>> = {
   stop: 'the worker stops',
 }
 
+/** A handler that still runs this long after its abort is reported. */
+const STUCK_MS = 30_000
+
 /** What the attempts of one worker share. */
 export interface Workplace {
   readonly scope: Scope
@@ -35,6 +38,7 @@ export class Attempt {
   }
 
   abort(cause: AbortCause): void {
+    if (this.#cause === undefined) this.#watchForHang(cause)
     this.#cause ??= cause
     const reason = Object.assign(new Error(REASONS[this.#cause]), { name: 'AbortError' })
     this.#controller?.abort(reason)
@@ -42,6 +46,21 @@ export class Attempt {
 
   /** It never rejects. */
   async run(): Promise<Outcome> {
+    const outcome = await this.#runHandler()
+    if (this.#cause !== undefined) this.#place.scope.clear('job-stuck', this.#assignment.ticket)
+    return outcome
+  }
+
+  /** JavaScript cannot end a handler, so one that hangs takes a place of its worker for good. */
+  #watchForHang(cause: AbortCause): void {
+    const { scope, queue } = this.#place
+    const { id, ticket } = this.#assignment
+    const text = `the handler of the job ${id} of the queue ${queue.name} still runs, although ${REASONS[cause]}: end it when its signal is aborted, or restart the worker`
+    const subject = queue.name
+    scope.note('job-stuck', text, { subject, topic: ticket, afterMs: STUCK_MS })
+  }
+
+  async #runHandler(): Promise<Outcome> {
     const { queue, handler } = this.#place
     const { ticket, data } = this.#assignment
     let job: unknown

@@ -280,6 +280,11 @@ interface Codes {
    * @see docs/reference/jobs.md#two-hosts
    */
   'queue-duplicate': Code<'status' | 'event', 'problem'>
+  /**
+   * A handler still runs 30 s after its job was cancelled or taken away, and blocks a place of its
+   * worker.
+   */
+  'job-stuck': Code<'status', 'problem'>
   /** Jobs have waited for `lostAfterMs`, and no worker that may take them is present. */
   'queue-unserved': Code<'status', 'warning'>
   /**

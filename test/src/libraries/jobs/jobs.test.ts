@@ -147,6 +147,19 @@ t.test('a client watches the progress of a job, and cancels it', async (t) => {
   t.same(starts, ['ada a 1', 'ada b 1'])
 })
 
+t.test('a handler that outlasts its cancelled job is a problem until it ends', async (t) => {
+  const { add, worker, queue, until, run } = await openWarehouse(t)
+  const ada = await worker('ada', (_, sleep) => sleep(120_000))
+  await add('a')
+  await run(60_000)
+  t.strictSame(codesOf(ada), [], 'a long job is no problem')
+  await until(queue.cancel('a'))
+  await run(40_000)
+  t.strictSame(codesOf(ada), ['job-stuck'])
+  await run(30_000)
+  t.strictSame(codesOf(ada), [])
+})
+
 t.test('a job or result that another schema refuses is kept', async (t) => {
   const { add, worker, result, queue, until, starts, host, office, shop } = await openWarehouse(t)
   const newer = defineQueue('picks', { job: z.object({ sku: z.number() }), result: z.number() })
