@@ -39,8 +39,8 @@ t.test('a late change from the page does not overwrite what its user has not see
       tabs.run({ type, fields: { [type]: 'doors', key: 'minutes', value: 20, replaces } }),
     )
   const { entries } = await change('mapChanges', undefined)
-  await t.rejects(change('mapSet', 0), /changed in the meantime/)
-  await t.rejects(change('mapDelete', entries[0].writtenAt - 1), /changed in the meantime/)
+  await t.rejects(change('mapSet', 0), /has changed meanwhile/)
+  await t.rejects(change('mapDelete', entries[0].writtenAt - 1), /has changed meanwhile/)
   t.equal(desk.map.get('minutes'), 77)
 
   await change('mapSet', entries[0].writtenAt)

@@ -65,7 +65,7 @@ for (const fidelity of FIDELITIES) {
       t.strictSame(times, [...times].sort())
 
       await Promise.all([ada.stop(), simulation.run(3_000)])
-      const goodbye = told.find((event) => tell(event) === 'out goodbye 3')
+      const goodbye = told.find((event) => tell(event) === 'out goodbye 4')
       t.equal(goodbye?.peer, bob.uuid, 'it is known who is told goodbye')
     },
   )
