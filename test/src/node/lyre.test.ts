@@ -344,6 +344,7 @@ t.test('a peer that does not read exits, and its messages are dropped', async (t
   const { world, alice, bob } = await pair({ limits: { queueMessagesMax: 10 } })
   const exits: string[] = []
   alice.on('exit', ({ cause }) => exits.push(cause))
+  alice.on('warning', () => {})
   for (const stream of world.streams) stream.stall()
   let count = 0
   const content = new Uint8Array(2 ** 20)

@@ -224,6 +224,7 @@ t.test('a node does not blame itself for a twin that is missing', async (t) => {
 
 t.test('a node that dies while its queue overflows is missed', async (t) => {
   const { simulation, ada, bob } = await pair(t, INSTALLED)
+  ada.on('warning', () => {})
   simulation.crash(bob)
   const bytes = new Uint8Array(1_000_000)
   while (ada.whisper(bob.uuid, bytes) > 0) await simulation.run(1)
