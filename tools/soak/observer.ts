@@ -56,6 +56,8 @@ export class Observer {
   readonly exits = new Map<string, number>()
   /** The peers that `work-unsent` has named. Only a disturbed one may be among them. */
   readonly unconfirming = new Set<string>()
+  /** The warning also names peers that have exited during the stop. */
+  readonly #metNames = new Set<string>()
   readonly #lyre: Pick<Lyre, 'shout' | 'whisper'>
   readonly #fault: (text: string) => void
   /**
@@ -114,9 +116,9 @@ export class Observer {
     }
 
     const words = text.split(/,? /)
-    const named = [...this.contacts.values()].filter(({ name }) => words.includes(name))
+    const named = [...this.#metNames].filter((name) => words.includes(name))
     if (named.length === 0) this.#fault(`${code} names no peer: ${text}`)
-    for (const { name } of named) this.unconfirming.add(name)
+    for (const name of named) this.unconfirming.add(name)
   }
 
   /** Sends the next whisper to a peer. It counts if it was queued. */
@@ -147,6 +149,7 @@ export class Observer {
   }
 
   #enter({ uuid, name }: Peer): void {
+    this.#metNames.add(name)
     const index = ++this.#contactCount
     const began = { firstNumber: undefined, theirIndex: 0, heard: new Map(), roll: 0 }
     this.contacts.set(uuid, { name, groups: new Set(), index, ...began })
