@@ -18,6 +18,7 @@ import type {
   SimulatedNode,
 } from '../world/history.ts'
 import type { LinkSettings } from '../world/links.ts'
+import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
 import { describeStep } from './faults/descriptions.ts'
 import { kindOf } from './faults/kind-registry.ts'
 import type { ScheduledFault } from './faults/scheduled-fault.ts'
@@ -189,7 +190,7 @@ export class Narrator implements HistoryObserver {
   #ofNode(fault: Extract<Fault, { node: SimulatedNode }>): MomentFields {
     switch (fault.type) {
       case 'create': {
-        const { uuid, machine, lyre } = fault.node
+        const { uuid, machine, lyre, process } = fault.node as SimulatedNodeRecord
         this.#byUuid.set(uuid, fault.node)
         this.#byId.set(this.#idOf(fault.node), fault.node)
         const identity = {
@@ -202,7 +203,8 @@ export class Narrator implements HistoryObserver {
         const condition = lyre === undefined ? 'here' : this.#unstarted
         return {
           kind: 'change',
-          text: `is created on ${machine}`,
+          // A program's process exists before the nodes that the program creates.
+          text: process.application === undefined ? `is created on ${machine}` : 'creates a node',
           facts: { ...identity, condition, endpoint: '', groups: [] },
         }
       }

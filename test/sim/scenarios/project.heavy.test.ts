@@ -221,6 +221,12 @@ t.test('the timeline shows each program, on the side of its machine', async (t) 
   )
   const started = moments.filter(({ text }) => text === 'starts').map(({ node }) => node)
   t.same(started.sort(), ['pi/one', 'pi/two'])
+  t.same(
+    moments
+      .filter(({ who, text }) => who === 'pi/one' && /create/.test(text))
+      .map(({ text }) => text),
+    ['is created on pi', 'creates a node'],
+  )
   t.match(moments.find(({ begins }) => begins).begins, {
     text: 'separates pi from',
     sides: wholeList([['pi/one', 'pi/two']]),
