@@ -399,6 +399,24 @@ t.test('a goodbye confirms the messages that its sender has read (harmony.md 6.1
   t.strictSame(names(watch.exited), ['p3', 'p4', 'p5'])
 })
 
+t.test('a stop traces a loss only if a message of the program is among it', async (t) => {
+  const machine = new Machine()
+  const { harmony } = machine
+  for (const peer of [1, 2]) machine.enterLyre(peer)
+  harmony.whisper(uuidOf(1), content('of a library'), machine.now)
+  harmony.whisper(uuidOf(2), content('of the program'), machine.now, undefined, true)
+  machine.settle()
+  harmony.stop()
+  machine.settle()
+  harmony.finish()
+  machine.settle()
+  const losses = machine.traces.filter(({ type }) => type === 'lost')
+  t.strictSame(
+    losses.map(({ uuid }) => uuid),
+    [uuidOf(2)],
+  )
+})
+
 t.test('only a program is waited for as long as it needs (harmony.md 6.8)', async (t) => {
   const machine = new Machine()
   const kinds = [{}, { 'lyre-visitor': 'yes' }, { [BROWSER_HEADER]: '' }, { [BRIDGED_HEADER]: '' }]
