@@ -1,6 +1,7 @@
 /** The standard error of a program behind `lyre pipe`. */
 
 import { PassThrough, Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import t from 'tap'
 import { watchErrors } from '../../../cli/subcommands/pipe/last-errors.ts'
 
@@ -9,5 +10,5 @@ t.test('all of it is passed on, and the crash record gets its last whole lines',
   const shown = new PassThrough()
   const read = watchErrors(Readable.from(lines.map((line) => Buffer.from(line))), shown)
   t.equal(await read(), 'Traceback\nValueError: wrong')
-  t.equal(shown.read().toString(), lines.join(''))
+  t.equal(await text(shown.end()), lines.join(''))
 })
