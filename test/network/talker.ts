@@ -69,10 +69,15 @@ export class Talker {
     return events.map(({ event, cause }) => (cause === undefined ? event : `${event} ${cause}`))
   }
 
-  /** Resolves once the other node is a peer. */
+  /**
+   * Resolves once the other node is a peer, and its `enter`, which waits for its start, has come.
+   */
   meets(other: Talker): Promise<void> {
-    return this.waits(`${this.name} meets ${other.name}`, ({ diagnostics }) =>
-      diagnostics.peers.some(({ uuid, state }) => uuid === other.uuid && state === 'entered'),
+    return this.waits(
+      `${this.name} meets ${other.name}`,
+      ({ diagnostics }) =>
+        this.events(other, 'enter').length > 0 &&
+        diagnostics.peers.some(({ uuid, state }) => uuid === other.uuid && state === 'entered'),
     )
   }
 
