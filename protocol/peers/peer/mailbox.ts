@@ -340,6 +340,11 @@ export class Mailbox {
     return this.#written.mark()
   }
 
+  /** The peer goes on confirming messages, but its program no longer gets them. */
+  handleStopAnnounced(): void {
+    this.#written.giveUp(this.tracked.message)
+  }
+
   /** The peer has read everything up to a position. */
   confirm(mark: Mark): void {
     this.#written.confirm(mark)

@@ -1,6 +1,6 @@
 // Numbers the messages that leave for one peer, and tracks how many of them the peer has read. ZRE
 // has no acknowledgements, but a peer answers a PING only after it has read all that came before.
-// Spec: harmony.md 4.1, 5.7 to 5.10.
+// Spec: harmony.md 4.1, 5.7 to 5.10, and 6.12.
 
 import type { BytesInFlight } from '../../links/bytes-in-flight.ts'
 import type { ZreCommand } from '../../zre/zre.ts'
@@ -47,6 +47,10 @@ export class WrittenMessages {
   pingCount = 0
   /** How many of them were answered. */
   answerCount = 0
+  /** Up to this `contents`, a confirmation counts as a loss. */
+  #unhandledUpTo = 0
+  /** How many messages of this session were lost in that way. */
+  #unhandledCount = 0
   readonly #counts: MessageCounts
   readonly #inFlight: BytesInFlight
   /**
@@ -93,13 +97,21 @@ export class WrittenMessages {
   confirm(mark: Mark): void {
     if (mark.messages <= this.settled.messages) return
     const contents = mark.contents - this.settled.contents
+    const unhandled = Math.min(contents, Math.max(0, this.#unhandledUpTo - this.settled.contents))
+    this.#unhandledCount += unhandled
     this.#counts.unconfirmed -= contents
-    this.#counts.confirmed += contents
+    this.#counts.lost += unhandled
+    this.#counts.confirmed += contents - unhandled
     this.settled = mark
     this.confirmedContentCount = mark.contents
 
     const isAll = mark.contents === this.contentCount
     this.#inFlight.confirm(isAll ? this.#inFlight.position : (mark.bytes ?? 0))
+  }
+
+  /** The unconfirmed messages up to this `contents` are lost, even if the peer confirms them. */
+  giveUp(contents: number): void {
+    this.#unhandledUpTo = contents
   }
 
   /** The position of the oldest ZRE PING that is known to be unanswered. */
@@ -132,7 +144,7 @@ export class WrittenMessages {
 
   /**
    * No confirmation can come any more, so unconfirmed messages count as lost.
-   * @returns how many of them came from the application.
+   * @returns how many messages of the application the session has lost.
    */
   endSession(): number {
     const lostCount = this.contentCount - this.settled.contents
@@ -144,6 +156,10 @@ export class WrittenMessages {
     this.pingCount = 0
     this.answerCount = 0
     this.#oldestPing = undefined
-    return lostCount
+
+    const unhandledCount = this.#unhandledCount
+    this.#unhandledUpTo = 0
+    this.#unhandledCount = 0
+    return lostCount + unhandledCount
   }
 }

@@ -1,7 +1,13 @@
 // Handles the messages of entered peers.
 // Spec: harmony.md 3.5, 4.1 to 4.3, 4.8 and 4.9; elections.md.
 
-import { BEHIND_GROUP, EXIT_GROUP, MEMBERS_GROUP, READ_GROUP } from '../../channels/channels.ts'
+import {
+  BEHIND_GROUP,
+  EXIT_GROUP,
+  MEMBERS_GROUP,
+  READ_GROUP,
+  STOPPING_GROUP,
+} from '../../channels/channels.ts'
 import type { ZreMessage } from '../../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from '../elections.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
@@ -145,6 +151,7 @@ function handleJoin(
     state.count('peer-groups-limit')
     state.end(peer, { cause: 'refused', reason: 'it is in too many groups' })
   } else if (outcome === 'joined') {
+    if (group === STOPPING_GROUP) peer.mailbox.handleStopAnnounced()
     state.effects.push({ type: 'join', peer: peer.view(), group })
     limitGroups(state, peer)
   }

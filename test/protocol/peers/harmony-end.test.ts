@@ -399,6 +399,27 @@ t.test('a goodbye confirms the messages that its sender has read (harmony.md 6.1
   t.strictSame(names(watch.exited), ['p3', 'p4', 'p5'])
 })
 
+t.test(
+  'an exit counts the messages that crossed the announcement of a stop (harmony.md 6.12)',
+  async (t) => {
+    const machine = new Machine()
+    const { harmony } = machine
+    const confirm = (peer) => harmony.mailbox(peer).confirm(harmony.mailbox(peer).mark())
+    for (const peer of [1, 2]) {
+      machine.enterLyre(peer)
+      harmony.whisper(uuidOf(peer), content('last'), machine.now, undefined, true)
+    }
+    machine.settle()
+    confirm(1)
+    const exits = [1, 2].map((peer) => {
+      machine.say(-peer, { type: 'join', group: STOPPING_GROUP, status: 1 })
+      confirm(peer)
+      return machine.say(-peer, GOODBYE).find((line) => line.startsWith('exit'))
+    })
+    t.strictSame(exits, ['exit p1 goodbye', 'exit p2 goodbye lost 1'])
+  },
+)
+
 t.test('a stop traces a loss only if a message of the program is among it', async (t) => {
   const machine = new Machine()
   const { harmony } = machine
