@@ -17,8 +17,7 @@ const LOOPBACK = 'ip link set lo up && ip -6 route add local ff02::1 dev lo tabl
 const CABLE =
   'ip link set lo up && ip link add eth0 type veth peer name eth1 && ip link set eth0 up && ip link set eth1 up'
 /** Waits until an address is usable, a second or two after its interface is up. */
-const SETTLED =
-  'while ip -6 -o addr show tentative | grep -q . || ! ip -6 -o addr show dev eth0 | grep -q .; do :; done'
+const SETTLED = 'until ip -6 -o addr show dev eth0 -tentative | grep -q .; do :; done'
 
 const { status } = spawnSync('unshare', [...UNSHARE, 'sh', '-c', `${LOOPBACK} && ${CABLE}`])
 const skip = status === 0 ? false : 'no network namespace can be made here'
