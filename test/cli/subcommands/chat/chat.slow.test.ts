@@ -24,6 +24,7 @@ t.test('killing the terminal ends a command with a goodbye', { skip }, async (t)
   const watch = startOnTerminal(t, ['watch', ...node, '--name', 'ada'], 80, { told: false })
   await bob.next('enter', { name: 'ada' })
   watch.process.kill('SIGKILL')
+  await watch.exited
   // The command can write neither to its output nor to its error output.
   bob.send({ join: 'CHAT' })
   t.match(await bob.next('exit'), { name: 'ada', cause: 'goodbye' })
