@@ -27,6 +27,7 @@ plain 300 "${bench[@]}" --case whisper-zero-copy,allocating,roundtrip-sealed,mee
 plain 300 "${bench[@]}" feeds --rounds 1 --ms 50 --waiting 1000
 plain 300 "${bench[@]}" jobs --rounds 1 --ms 50 --finished 1000
 plain 200 "${bench[@]}" mqtt --case shouts --rounds 1 --shouts 1
+plain 200 "${bench[@]}" mqtt --case sites
 plain 200 "${bench[@]}" sockets --rounds 1 --percent 1 --case request curve-100 import --rival zeromq pyzmq libzmq
 if succeeds test/network/run true; then
   plain 300 "${bench[@]}" link --rounds 1 --seconds 2 --mbit 10 --row "${link_rows[@]}"

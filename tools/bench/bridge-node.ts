@@ -37,6 +37,7 @@ const content = Buffer.alloc(bytes, 'x')
 const network: LyreOptions = {
   interface: '127.0.0.1',
   lonelyAfterMs: 0,
+  searchMs: 0,
   want: [],
   ...(beaconPort === undefined ? { beacon: false } : { beaconPort }),
 }

@@ -8,6 +8,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { acceptedBy } from './accepted-options.ts'
 import type { BareMeshTask } from './bare-mesh.ts'
 import type { Task } from './contender.ts'
 import type { CrowdTask } from './crowd.ts'
@@ -225,10 +226,11 @@ export async function collectionsTrial(contestant: Contestant, bytes: number): P
 
 /**
  * The time and the memory that a sensor has needed when its node has started, beyond those of bare
- * Node.js.
+ * Node.js. The search for peers is left out.
  */
 export async function launchTrial({ lyre = '' }: Contestant): Promise<Values> {
   const entry = pathToFileURL(join(dirname(lyre), 'index.mjs')).href
+  const options = JSON.stringify(acceptedBy(await import(entry), { searchMs: 0 }))
   const launch = (...args: string[]) =>
     withPrograms(async (start) => {
       const command = [process.execPath, programPath('launch'), String(freePorts()), ...args]
@@ -240,7 +242,7 @@ export async function launchTrial({ lyre = '' }: Contestant): Promise<Values> {
   const extras: Values[] = []
   while (extras.length < LAUNCHES) {
     const bare = await launch()
-    const sensor = await launch(entry)
+    const sensor = await launch(entry, options)
     extras.push({ ms: sensor.ms - bare.ms, 'rss MiB': (sensor.bytes - bare.bytes) / 2 ** 20 })
   }
   return mediansOf(extras)
