@@ -16,7 +16,7 @@ const ROUNDS = 7
 const INTERVAL_MS = 5_000
 const FILE_BYTES = 4 * 2 ** 20
 const LOGGER = `
-  const lyre = require('lyre').createLyre({ interface: '127.0.0.1', beacon: false, want: [] })
+  const lyre = require('lyre').createLyre({ interface: '127.0.0.1', beacon: false, want: [], searchMs: 0 })
   const { openFeed, saveFeed } = require('lyre/feeds')
   openFeed(lyre, 'farm', { memory: true })
     .then((feed) => saveFeed(lyre, feed, { to: process.argv[1], signal: AbortSignal.abort() }))
