@@ -111,9 +111,14 @@ export class Dispatcher {
   dispatch(event: LyreEvent): void {
     const { work } = this.#node
     // The socket or the timer that has brought the event may have been created during some work.
-    if (work.isInUse && work.current !== undefined) work.outside(() => this.dispatch(event))
+    if (work.isInUse && work.current !== undefined) this.#dispatchOutside(event)
     else if (event.type === 'whisper' || event.type === 'shout') this.#dispatchMessage(event)
     else this.#dispatchChange(event)
+  }
+
+  /** Inside dispatch(), this closure would cost an allocation for each message. */
+  #dispatchOutside(event: LyreEvent): void {
+    this.#node.work.outside(() => this.dispatch(event))
   }
 
   #dispatchChange(event: LyreEvent): void {
