@@ -88,8 +88,11 @@ for (const [bytes, waits] of [
     stalled.kill('SIGCONT')
     await t.resolves(allHear(sender, stalled), 'and it hears again once it goes on')
 
-    for (const child of [sender, listeners, stalled]) child.end()
-    for (const child of [sender, listeners, stalled]) t.equal(await child.exited, 0)
+    // The sender ends first, because it warns of shouts that a stopping listener has not read.
+    for (const child of [sender, listeners, stalled]) {
+      child.end()
+      t.equal(await child.exited, 0)
+    }
     t.equal(listeners.errors + stalled.errors, '')
     if (waits) t.equal(sender.errors, '')
     else t.match(sender.errors, /^lyre: messages to \w+ were dropped, because this program/)
