@@ -7,6 +7,8 @@ import type { Session } from './webdriver.ts'
 
 /** The key Enter, in a text that is typed. */
 export const ENTER = '\uE007'
+/** How WebKit and Firefox fail a script during which the page has reloaded itself. */
+const UNLOADED = /before the unload event|Document was unloaded/
 
 /**
  * Starts a browser.
@@ -50,7 +52,10 @@ export class DrivenTab {
       .find((element) => element.getClientRects().length > 0 && element.textContent.includes(args[1])) ?? null`
     let element: object | null = null
     await eventually(`${selector} shows '${text}'`, async () => {
-      element = await this.evaluate(search, selector, text)
+      element = await this.evaluate(search, selector, text).catch((error) => {
+        if (UNLOADED.test(error.message)) return null
+        throw error
+      })
       return element !== null
     }).catch(async (error) => {
       error.message += `; the page shows: ${await this.evaluate('document.body.innerText')}`
