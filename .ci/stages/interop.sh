@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# Lyre beside libzmq, czmq, pyzmq, zyre.js and its newest release. The tests build that from the
-# history of this clone.
+# Lyre beside libzmq, czmq, pyzmq, zyre.js and its oldest and newest supported releases. The tests
+# build those from the history of this clone.
 
 # The tests compile a hub and a client of czmq.
 debian gcc pkg-config libczmq-dev python3-zmq
