@@ -537,12 +537,6 @@ export class Driver {
     this.#emit(warning)
   }
 
-  /** This node joined or left a group. */
-  handleGroup(type: 'join' | 'leave', group: string): void {
-    if (!isOfApplication(group)) return
-    for (const part of this.#parts.list) part.handleGroup?.(type, group)
-  }
-
   // Events of the mesh.
 
   #createMesh(): MeshApi {

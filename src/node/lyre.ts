@@ -4,7 +4,7 @@
 import { EventEmitter } from 'eventemitter3'
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
-import { channelOfGroup, publicGroups } from '../../protocol/channels/channels.ts'
+import { publicGroups } from '../../protocol/channels/channels.ts'
 import type { Device } from '../../protocol/devices/device.ts'
 import type { LogFields, LogLevel } from '../../protocol/log/log.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
@@ -379,8 +379,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if the name is wrong.
    */
   leave(group: string): boolean {
-    checkGroup(group)
-    return channelOfGroup(group) === undefined && this.#sender.leaveAny(group)
+    return this.#sender.leave(group)
   }
 
   /**

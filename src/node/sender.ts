@@ -61,7 +61,16 @@ export class Sender {
     const name = channelOfGroup(group)
     if (name !== undefined) throw new UsageError(`${group} is a channel: use channel('${name}')`)
     warnOfWildcard(this.#node.usageWarnings, group)
-    return this.joinAny(group)
+    const isNew = this.joinAny(group)
+    if (isNew) this.#driver.log.handleGroup('join', group)
+    return isNew
+  }
+
+  leave(group: string): boolean {
+    checkGroup(group)
+    const hasLeft = channelOfGroup(group) === undefined && this.leaveAny(group)
+    if (hasLeft) this.#driver.log.handleGroup('leave', group)
+    return hasLeft
   }
 
   /** Whether the node can join another group. */
@@ -70,7 +79,7 @@ export class Sender {
     return this.#harmony.ownGroupCount < peerGroupsMax && this.#groupBytes <= HELLO_BYTES_MAX / 2
   }
 
-  /** Like join(), but it also takes the group of a channel, and gives no advice. */
+  /** Like join(), but it also takes the group of a channel, and neither advises nor logs. */
   joinAny(group: string): boolean {
     if (this.#harmony.isIn(group)) return false
     if (!this.hasRoomForGroup) {
@@ -95,7 +104,6 @@ export class Sender {
 
   #handleGroup(type: 'join' | 'leave', group: string): void {
     this.#node.hooks?.handleAction({ type, group })
-    this.#driver.handleGroup(type, group)
     this.#driver.run()
   }
 

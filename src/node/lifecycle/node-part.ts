@@ -95,8 +95,6 @@ export interface NodePart<Fields = object> extends StopParticipant {
   ): void
   /** Called for each peer event except messages, before the application gets it. */
   handlePeer?(event: PeerChange, now: number): void
-  /** This node joined or left a group. */
-  handleGroup?(type: 'join' | 'leave', group: string): void
   /** Called for each warning, before the application gets it. */
   handleWarning?(warning: WarningEvent): void
   handleTrace?(trace: Trace, now: number): void

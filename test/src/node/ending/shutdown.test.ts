@@ -145,6 +145,24 @@ t.test('a node is no recipient from its event stop to its next start', async (t)
   t.strictSame(seen, ['stop', 'shout', 'whisper'])
 })
 
+t.test('a long stop does not log that the program leaves its groups', async (t) => {
+  const { simulation, ada, bob } = await meet(t)
+  const events = []
+  const collector = simulation.createCollector({ level: 'info' })
+  collector.on('record', ({ record }) => events.push(record.event))
+  await collector.start()
+  ada.logLevel = 'info'
+  ada.join('HEAT')
+  await simulation.run(2_000)
+
+  simulation.crash(bob)
+  ada.whisper(bob.uuid, 'last words')
+  await simulation.runUntil(ada.stop())
+  await simulation.run(5_000)
+  const ofGroups = events.filter((event) => event === 'join' || event === 'leave')
+  t.strictSame(ofGroups, ['join'])
+})
+
 t.test('with a lingerMs, the program gets messages until the stop has ended', async (t) => {
   const { simulation, ada, bob, stop } = await meet(t)
   const seen = []
