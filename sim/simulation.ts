@@ -175,6 +175,7 @@ export class Simulation {
       disk: true,
       event: true,
       fault: true,
+      getsValueWhispers: true,
       message: true,
       octets: true,
       powerCut: true,

@@ -92,6 +92,7 @@ export class Checker {
     if (networks.some(({ keys }) => keys.length > 0)) simulation.observe(seals.observer())
 
     simulation.observe({
+      getsValueWhispers: true,
       fault: ({ fault }) => {
         recentFaults.fault(fault)
         nodes.fault(fault)

@@ -244,9 +244,11 @@ export class MessageChecks {
       return index
     }
 
-    // Prefer a message sent since the receiver started, because channels repeat their first message
-    // for each process with the same uuid.
-    const ofThisStart = find(node.startedAt)
+    // Prefer a message sent since both ends of this session started, because channels repeat their
+    // first message for each process with the same uuid.
+    const session = node.sessions.get(uuid)
+    const isWithNewest = session !== undefined && session.at >= peer.startedAt
+    const ofThisStart = find(Math.max(node.startedAt, isWithNewest ? peer.startedAt : 0))
     const index = ofThisStart < messages.length ? ofThisStart : find(Number.NEGATIVE_INFINITY)
     const message = messages[index]
     if (message === undefined) {
@@ -257,7 +259,6 @@ export class MessageChecks {
       return
     }
 
-    const session = node.sessions.get(uuid)
     const isSameSession = session !== undefined && session === conversation.session
     for (const skipped of this.#countMissing(conversation, index, node)) {
       if (isSameSession) this.#reportGap(node, peer, skipped)

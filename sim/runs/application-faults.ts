@@ -2,7 +2,6 @@
 // never read. Errors that are thrown on purpose are remembered, so that a run can distinguish them
 // from real ones.
 
-import { channelOfGroup, hasChannelPrefix } from '../../protocol/channels/channels.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
 import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/node/reporting/events.ts'
@@ -24,14 +23,14 @@ export type Blame = (
 
 /** How many events a stream keeps for a slow reader. */
 const EVENTS_MAX = 50
+/** No workload with such applications sets a value. */
+const HANDLED_TYPES = EVENT_TYPES.filter((type) => type !== 'value')
 
 /** A stream of events, and how much of it was read. */
 interface StreamReading {
   readonly stream: AsyncIterableIterator<LyreEvent | OverrunEvent>
   readonly node: SimulatedNode
-  /** How many events its node had emitted when the stream began. */
-  readonly from: number
-  /** How many events were read or reported as missed since. */
+  /** How many events were read or reported as missed. */
   readCount: number
 }
 
@@ -68,9 +67,6 @@ export class ApplicationFaults {
     this.#faults = faults
     this.#random = random
     this.#blame = blame
-    if (faults.readers.length > 0) {
-      simulation.observe({ event: ({ node, event }) => this.#count(node, event) })
-    }
   }
 
   /** Adds a small `eventsMax` to a node's options if the run has slow readers. */
@@ -81,8 +77,9 @@ export class ApplicationFaults {
 
   /** Call this for each new node. */
   prepare(lyre: Lyre): void {
-    if (this.#faults.throws > 0) this.#throwAt(lyre)
+    // The reader counts events with handlers, which have to come before those that throw.
     if (this.#faults.readers.length > 0) this.#readFrom(lyre)
+    if (this.#faults.throws > 0) this.#throwAt(lyre)
   }
 
   /** Makes handlers throw until end(). */
@@ -110,7 +107,7 @@ export class ApplicationFaults {
    */
   async finish(): Promise<number> {
     for (const reading of this.#readings) {
-      const { node, from } = reading
+      const { node } = reading
       const endedBy = node.lyre && this.#ends.get(node.lyre)
       // The stream of a crashed node never ends.
       if (endedBy === undefined) continue
@@ -119,7 +116,7 @@ export class ApplicationFaults {
         if (done === true) break
         this.#read(reading, value)
       }
-      const missing = endedBy - from - reading.readCount
+      const missing = endedBy - reading.readCount
       if (missing === 0) continue
       this.#blame(node, { expected: 'all events, read or counted', seen: `${missing} missing` })
     }
@@ -128,10 +125,7 @@ export class ApplicationFaults {
 
   #throwAt(lyre: Lyre): void {
     const random = this.#random.fork(`throws of ${lyre.uuid}`)
-    for (const type of EVENT_TYPES) {
-      // Skip `value`, because registering a handler for it would turn on the exchange of live
-      // values.
-      if (type === 'value') continue
+    for (const type of HANDLED_TYPES) {
       lyre.on(type, () => {
         if (!this.#throws || !random.chance(this.#faults.throws)) return
         const error = new IntendedError(`a handler of ${type} throws on purpose`)
@@ -145,8 +139,8 @@ export class ApplicationFaults {
     const random = this.#random.fork(`reader of ${lyre.uuid}`)
     const kind = random.pick(this.#faults.readers)
     const node = this.#simulation.node(lyre)
-    const from = this.#counts.get(lyre) ?? 0
-    const reading = { stream: lyre.events(), node, from, readCount: 0 }
+    for (const type of HANDLED_TYPES) lyre.on(type, (event: LyreEvent) => this.#count(lyre, event))
+    const reading = { stream: lyre.events(), node, readCount: 0 }
     this.#readings.push(reading)
     if (kind === 'slow') void this.#readSlowly(reading, random)
   }
@@ -158,8 +152,9 @@ export class ApplicationFaults {
     }
   }
 
-  #count({ lyre }: SimulatedNode, event: LyreEvent): void {
-    if (lyre === undefined || isOfChannel(event)) return
+  #count(lyre: Lyre, event: LyreEvent): void {
+    // A stream has its `overrun` in place of this warning.
+    if (event.type === 'warning' && event.code === 'events-missed') return
     const number = (this.#counts.get(lyre) ?? 0) + 1
     this.#counts.set(lyre, number)
     this.#numbers.set(event, number)
@@ -171,24 +166,18 @@ export class ApplicationFaults {
    * missed.
    */
   #read(reading: StreamReading, event: LyreEvent | OverrunEvent): void {
-    const { node, from } = reading
+    const { node } = reading
     const emittedCount = (node.lyre && this.#counts.get(node.lyre)) ?? 0
     if (event.type === 'overrun') {
       reading.readCount += event.count
       this.#overrunCount++
       return
     }
-    const wanted = from + ++reading.readCount
+    const wanted = ++reading.readCount
     const number = this.#numbers.get(event)
     if (number !== wanted) {
       const expected = `event ${wanted} of ${emittedCount} of its stream`
       this.#blame(node, { expected, seen: `event ${number}` })
     }
   }
-}
-
-/** Whether an event belongs to a channel. Applications do not receive channel events. */
-function isOfChannel(event: LyreEvent): boolean {
-  if (event.type === 'whisper') return hasChannelPrefix(event.content)
-  return 'group' in event && channelOfGroup(event.group ?? '') !== undefined
 }

@@ -49,7 +49,7 @@ export class RunNodes {
     for (let index = 0; index < count; index++) {
       const headers = { [SLOT_HEADER]: `${index}` }
       const place = { machine: machineOf(index), subnet: subnets }
-      const lyre = simulation.createLyre({ headers, isInternal: true, ...options(index) }, place)
+      const lyre = simulation.createLyre({ headers, ...options(index) }, place)
       const slot: NodeSlot = { index, lyre, state: 'stopped', asleep: false }
       slots.push(slot)
       prepare(slot)
@@ -74,8 +74,8 @@ export class RunNodes {
     this.#settle(slot, slot.lyre.start(), 'started')
   }
 
-  /** Stops a node. It gets `lingerMs` to send queued messages. */
-  stop(slot: NodeSlot, lingerMs = 1_000): void {
+  /** Stops a node. Without `lingerMs`, it waits for the recipients of its messages. */
+  stop(slot: NodeSlot, lingerMs?: number): void {
     if (slot.state !== 'started' || slot.asleep) return
     slot.state = 'moving'
     this.#settle(slot, slot.lyre.stop({ lingerMs }), 'stopped')

@@ -4,6 +4,7 @@
 // A plan is plain JSON, and the same plan repeats the run.
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
+import { LISTEN_MS } from '../../protocol/peers/dialling/discovery-progress.ts'
 import { checkInteger } from '../../src/base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../src/errors.ts'
@@ -71,6 +72,11 @@ export interface RunOptions {
    * quarter of the runs of up to 20 nodes.
    */
   readonly wifi?: RunWifi
+  /**
+   * As in Plan.
+   * @internal
+   */
+  readonly bareNodes?: true
 }
 
 /** All settings of a run, as plain JSON. The same plan repeats the run. */
@@ -97,6 +103,12 @@ export interface Plan {
   readonly log?: LogLevel
   /** Missing if machines have cables. */
   readonly wifi?: WifiSettings
+  /**
+   * The nodes have no search at their start, no patient stop, no copies and no error for a burst.
+   * Only kept seeds set this, because they have found their faults with such nodes.
+   * @internal
+   */
+  readonly bareNodes?: true
 }
 
 /** The progress of a run. */
@@ -247,6 +259,7 @@ export function planRun(options: RunOptions): Plan {
     faults: readFaults(faults, random.fork('faults')),
     ...(log !== undefined && { log }),
     ...planWifi(wifi),
+    ...(options.bareNodes && { bareNodes: true }),
   }
 }
 
@@ -269,6 +282,7 @@ const RUN_OPTIONS = {
   calmMs: true,
   log: true,
   wifi: true,
+  bareNodes: true,
 }
 const PLAN_FIELDS = { ...RUN_OPTIONS, stormMs: true, hostiles: true, schedule: true }
 const CALLBACKS = { progress: true, wallMs: true, trace: true, wire: true, moment: true, log: true }
@@ -394,7 +408,6 @@ class RunInProgress {
     const routed = this.#workload.subnets.length === 1
     this.#simulation = new Simulation({ seed, fidelity, routed, wifi })
 
-    const hasShortQueues = plan.workload === 'flap' || plan.workload === 'flood'
     const { trace, wire, moment } = this.#guardedCallbacks()
     this.#narrator = moment && new Narrator(moment)
     if (this.#narrator !== undefined) this.#simulation.observe(this.#narrator)
@@ -403,7 +416,7 @@ class RunInProgress {
     const checkerOptions = {
       faults,
       nodeCount: nodes,
-      hasShortQueues,
+      hasShortQueues: this.#workload.hasShortQueues,
       hasWifi: wifi !== undefined,
       networks,
       trace,
@@ -420,11 +433,17 @@ class RunInProgress {
       count: nodes,
       subnets: this.#workload.subnets,
       options: (index) => ({
+        // Unlike createLyre(), a simulation has no search by default.
+        ...(plan.bareNodes ? { isInternal: true } : { searchMs: LISTEN_MS }),
         ...this.#applicationFaults.options(this.#workload.options(index)),
         ...(wire !== undefined && { wire }),
         ...this.#logOptions(index),
       }),
       prepare: (slot) => {
+        // A node prints its advice to the program if nothing listens.
+        slot.lyre.on('warning', () => {})
+        // A reader of events() subscribes to values, and must not change the run by that.
+        if (!plan.bareNodes) slot.lyre.on('value', () => {})
         this.#workload.prepare(slot)
         this.#applicationFaults.prepare(slot.lyre)
       },

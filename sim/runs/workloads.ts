@@ -3,6 +3,7 @@
 // can distinguish messages.
 
 import { utf8 } from '../../protocol/base/bytes.ts'
+import { BurstError } from '../../src/node/burst-error.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
@@ -55,6 +56,8 @@ export interface Workload {
   /** The options of a slot's nodes, and the subnets of all machines. */
   options(index: number): LyreOptions
   readonly subnets: readonly string[]
+  /** Whether queues are so short that peers may exceed them. */
+  readonly hasShortQueues: boolean
   /** The network of a slot's nodes. */
   networkOf(index: number): RunNetwork
   /** Call this for each new node. */
@@ -124,6 +127,7 @@ interface AnsweringNode {
 /** The common part of all workloads: they answer messages, and act at random times. */
 abstract class TalkingWorkload implements Workload {
   readonly subnets: readonly string[] = ['lan']
+  readonly hasShortQueues: boolean = false
   protected readonly random: Random
   protected runNodes: RunNodes | undefined
   readonly #answering = new WeakMap<Lyre, AnsweringNode>()
@@ -220,11 +224,20 @@ abstract class TalkingWorkload implements Workload {
   }
 
   protected whisper(slot: NodeSlot, uuid: string, random: Random): void {
-    slot.lyre.whisper(uuid, this.content(random, HOPS_MAX))
+    this.send(() => slot.lyre.whisper(uuid, this.content(random, HOPS_MAX)))
   }
 
   protected shout(slot: NodeSlot, group: string, random: Random, hops = HOPS_MAX): void {
-    slot.lyre.shout(group, this.content(random, hops))
+    this.send(() => slot.lyre.shout(group, this.content(random, hops)))
+  }
+
+  /** With the default queues, no workload sends enough for the error of a burst. */
+  protected send(act: () => void): void {
+    try {
+      act()
+    } catch (error) {
+      if (!(error instanceof BurstError && this.hasShortQueues)) throw error
+    }
   }
 
   protected toggle({ lyre }: NodeSlot, group: string): void {
@@ -289,7 +302,7 @@ class Book extends TalkingWorkload {
     this.repeat('start or stop', 750, (random) => {
       const slot = random.pick(runNodes.slots)
       const asNew = random.chance(0.8)
-      const lingerMs = random.chance(0.2) ? 0 : 1_000
+      const lingerMs = random.chance(0.2) ? 0 : undefined
       if (this.isSteady(slot)) return
       if (slot.state === 'started') runNodes.stop(slot, lingerMs)
       else if (slot.state === 'stopped') runNodes.start(slot, { asNew })
@@ -379,6 +392,7 @@ class Sealed extends Book {
 }
 
 class Flap extends TalkingWorkload {
+  override readonly hasShortQueues = true
   readonly #groups = Array.from({ length: 300 }, (_, index) => `FLAP${index}`)
 
   override options(_index: number): LyreOptions {
@@ -402,6 +416,7 @@ class Flap extends TalkingWorkload {
 }
 
 class Flood extends TalkingWorkload {
+  override readonly hasShortQueues = true
   readonly #groups = Array.from({ length: 1_000 }, (_, index) => `FLOOD${index}`)
 
   override options(_index: number): LyreOptions {
@@ -444,7 +459,7 @@ class Flood extends TalkingWorkload {
     const [head] = this.content(this.random, 0)
     const bytes = new Uint8Array(1_048_576)
     if (head !== undefined) bytes.set(head.subarray(0, HEAD_BYTES))
-    slot.lyre.shout(group, bytes)
+    this.send(() => slot.lyre.shout(group, bytes))
   }
 }
 
@@ -495,7 +510,7 @@ class Rolling extends TalkingWorkload {
       const kills = random.chance(0.5)
       const backMs = random.below(3_000)
       if (kills) runNodes.crash(slot, 'kill')
-      else runNodes.stop(slot, random.chance(0.5) ? 0 : 1_000)
+      else runNodes.stop(slot, random.chance(0.5) ? 0 : undefined)
       this.#comeBack(runNodes, slot, backMs)
     })
     this.shouts(300, GROUPS.slice(0, 3))
@@ -607,7 +622,7 @@ class Logs extends Roam {
       const slot = runNodes.pick(random)
       if (slot === undefined) return
       slot.lyre.log('error', 'its last words')
-      runNodes.stop(slot, random.chance(0.3) ? 0 : 1_000)
+      runNodes.stop(slot, random.chance(0.3) ? 0 : undefined)
       this.later(runNodes, random.between(2_000, 10_000), () => {
         if (slot.state === 'stopped') runNodes.start(slot, { asNew: true })
       })

@@ -192,6 +192,11 @@ export interface FaultRecord {
  * no time. A method must not change anything in the simulation. If it throws, the run ends.
  */
 export interface HistoryObserver {
+  /**
+   * Whether it also gets the whispers that carry live values. The checker has to count them.
+   * @internal
+   */
+  readonly getsValueWhispers?: boolean
   datagram?(record: DatagramRecord): void
   octets?(record: OctetsRecord): void
   message?(record: MessageRecord): void
@@ -203,7 +208,7 @@ export interface HistoryObserver {
   fault?(record: FaultRecord): void
 }
 
-type ObserverMethod = keyof HistoryObserver
+type ObserverMethod = Exclude<keyof HistoryObserver, 'getsValueWhispers'>
 
 // The type codes with which records begin in the digest. Digests may differ between versions of
 // Lyre.
@@ -352,9 +357,9 @@ export class HistoryRecorder {
     const name = trace.name(more, event.type)
     trace.add(this.#clock.nowUs, EVENT, node.index, uuid, name)
     if ('content' in event) for (const frame of event.content) trace.addBytes(frame)
-    if (this.#observers.length === 0 || carriesValues(event)) return
+    if (this.#observers.length === 0) return
     const record = { at: this.#clock.now, node, event }
-    for (const observer of this.#observers) observer.event?.(record)
+    for (const observer of this.#observersOf(event)) observer.event?.(record)
   }
 
   action(node: SimulatedNode, action: Action): void {
@@ -363,9 +368,14 @@ export class HistoryRecorder {
     const name = trace.name(about, action.type)
     trace.add(this.#clock.nowUs, ACTION, node.index, name, 'count' in action ? action.count : 0)
     if ('content' in action) for (const frame of action.content) trace.addBytes(frame)
-    if (this.#observers.length === 0 || carriesValues(action)) return
+    if (this.#observers.length === 0) return
     const record = { at: this.#clock.now, node, action }
-    for (const observer of this.#observers) observer.action?.(record)
+    for (const observer of this.#observersOf(action)) observer.action?.(record)
+  }
+
+  #observersOf(record: Action | LyreEvent): readonly HistoryObserver[] {
+    if (!carriesValues(record)) return this.#observers
+    return this.#observers.filter(({ getsValueWhispers }) => getsValueWhispers)
   }
 
   disk(

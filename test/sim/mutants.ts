@@ -513,6 +513,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'calls its answer complete at once',
     breaks: ['I25'],
     workload: 'questions',
+    // In a calm network, the search of the start has found all nodes already.
+    faults: 'loss=0.3',
     make: () => wrap(Lyre.prototype, 'synced', async () => ({ isComplete: true, missing: [] })),
   },
 ]

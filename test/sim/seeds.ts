@@ -8,7 +8,8 @@ import type { RunOptions } from '../../sim/runs/run.ts'
 /** A run, and the fault that it found. Without `wifi`, it has cables. */
 export type KeptSeed = RunOptions & { readonly found: string }
 
-export const SEEDS: readonly KeptSeed[] = [
+/** These runs have found their faults with the plan's `bareNodes`. */
+const BARE_SEEDS: readonly KeptSeed[] = [
   {
     seed: 40_146,
     faults: 'swarm,drift=0,descriptors=0,powersave=0,stutter=0,throws=0,reader=0',
@@ -146,4 +147,8 @@ export const SEEDS: readonly KeptSeed[] = [
     wifi: { standard: 'n', basicRateMbps: 6, broadcastLoss: 0.05 },
     found: 'node: the count before a goodbye was about an earlier HELLO, and confirmed too much',
   },
+]
+
+export const SEEDS: readonly KeptSeed[] = [
+  ...BARE_SEEDS.map((seed) => ({ ...seed, bareNodes: true as const })),
 ]

@@ -68,8 +68,10 @@ function whatHappened(lines: readonly LogLine[]): Happened[] {
   const cut = cutOf(quiet, new Set(nodes.map(({ name }) => name)).size)
   if (cut !== undefined) happened.add(cut)
 
-  // 6: connections broke, and no peer was silent.
-  const isReset = records.some((line) => fieldOf(line, 'type') === 'link-lost')
+  // 6: connections were reset, and no peer was silent.
+  const isReset = records.some(
+    (line) => fieldOf(line, 'type') === 'link-lost' && /reset/i.test(line.record.text),
+  )
   if (happened.size === 0 && isReset) happened.add('reset')
   return [...happened]
 }
