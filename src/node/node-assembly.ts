@@ -202,6 +202,7 @@ export class NodeAssembly {
     this.congestion = new Congestion(harmony, host.clock, this.waiters)
     this.sender = new Sender(lyre, this)
     this.shutdown.join({ stop: () => this.sender.copies?.buffers.clear() })
+    this.shutdown.join({ stop: () => this.values?.handleStop() })
     this.metricSources.add(this.driver.status.samples)
     this.statusReporter = this.#createStatusReporter()
   }

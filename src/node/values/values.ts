@@ -309,10 +309,14 @@ export class Values {
       }
       if (this.#own.isPending(uuid)) this.#send(uuid)
     } else if (event.type === 'exit') this.#peerSubscriptions.handleExit(event.peer.uuid)
-    else if (event.type === 'stop') this.#forget(this.#theirs.clear())
     // Raise the problem again, because it expires after a minute, and a new peer such as
     // `lyre status` has to see it.
     else if (event.type === 'enter' && this.#node.rights.hasDevices) this.#checkOwn()
+  }
+
+  /** The node has left the network, and forgets the kept values too. */
+  handleStop(): void {
+    this.#forget(this.#theirs.clear())
   }
 
   /** The list of devices has changed. */
