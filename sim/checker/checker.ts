@@ -14,6 +14,7 @@ import type { Finding, Report } from './findings.ts'
 import { LogChecks } from './log-checks.ts'
 import { MessageTracer } from './message-tracer.ts'
 import { ProblemChecks } from './problem-report-checks.ts'
+import { ProgramLedger } from './program-ledger.ts'
 import { RecentFaults } from './recent-faults.ts'
 import { nameOf, RecentHistory } from './recent-history.ts'
 import { LimitChecks } from './resource-checks.ts'
@@ -51,6 +52,7 @@ const WINDOW_BYTES_MIN = 65_536
 /** Checks a simulation from its beginning. */
 export class Checker {
   readonly findings: Finding[] = []
+  readonly ledger: ProgramLedger
   readonly #simulation: Simulation
   readonly #nodes: CheckedNodes
   readonly #recentHistory: RecentHistory
@@ -84,6 +86,7 @@ export class Checker {
     this.#problems = problems
     this.#logs = new LogChecks(simulation, nodes, conditions, report)
     this.#synced = new SyncedChecks(run, conditions, report)
+    this.ledger = new ProgramLedger(run, conditions, report)
 
     simulation.observe(this.#recentHistory)
     if (trace !== undefined) simulation.observe(new MessageTracer(this.#recentHistory))
@@ -96,6 +99,7 @@ export class Checker {
       fault: ({ fault }) => {
         recentFaults.fault(fault)
         nodes.fault(fault)
+        this.ledger.handleFault(fault)
       },
       connection: (record) => {
         recentFaults.connection(record)
@@ -111,7 +115,8 @@ export class Checker {
       },
       event: ({ node: simulated, event }) => {
         const node = nodes.get(simulated)
-        if (node === undefined) return
+        // A kept value outlives the session with its owner.
+        if (node === undefined || event.type === 'value') return
 
         seals.event(node, event)
         sessions.event(node, event)
@@ -149,6 +154,7 @@ export class Checker {
     this.#sessions.checkCalm()
     this.#messages.checkCalm()
     this.#logs.checkCalm()
+    this.ledger.checkCalm()
     this.#endQuiet = this.#simulation.observe(this.#limits.beginQuiet())
   }
 

@@ -261,7 +261,8 @@ export class MessageChecks {
 
     const isSameSession = session !== undefined && session === conversation.session
     for (const skipped of this.#countMissing(conversation, index, node)) {
-      if (isSameSession) this.#reportGap(node, peer, skipped)
+      const isWithdrawn = skipped.isWithdrawable && skipped.session !== message.session
+      if (isSameSession && !isWithdrawn) this.#reportGap(node, peer, skipped)
     }
     this.#accountOf(message.sender).arrivedCount++
     if (index === next) this.#checkDelay(node, message)

@@ -25,6 +25,9 @@ export type Invariant =
   | 'I23'
   | 'I24'
   | 'I25'
+  | 'I26'
+  | 'I27'
+  | 'I28'
 
 /**
  * A record of the history as text. `cause` is the id of the record that caused it, or 0 if unknown.

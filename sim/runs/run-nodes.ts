@@ -26,6 +26,7 @@ export class RunNodes {
   readonly simulation: Simulation
   readonly slots: readonly NodeSlot[]
   readonly #prepare: PrepareNode
+  readonly #started: ((slot: NodeSlot) => void) | undefined
 
   constructor(
     simulation: Simulation,
@@ -34,16 +35,20 @@ export class RunNodes {
       subnets,
       options,
       prepare,
+      started,
     }: {
       readonly count: number
       /** Each machine has an interface on each of these subnets. */
       readonly subnets: readonly string[]
       readonly options: (index: number) => LyreOptions
       readonly prepare: PrepareNode
+      /** The code after `await lyre.start()`. */
+      readonly started?: (slot: NodeSlot) => void
     },
   ) {
     this.simulation = simulation
     this.#prepare = prepare
+    this.#started = started
 
     const slots: NodeSlot[] = []
     for (let index = 0; index < count; index++) {
@@ -79,6 +84,11 @@ export class RunNodes {
     if (slot.state !== 'started' || slot.asleep) return
     slot.state = 'moving'
     this.#settle(slot, slot.lyre.stop({ lingerMs }), 'stopped')
+  }
+
+  /** Stops a node whose start() has not resolved yet. */
+  interrupt(slot: NodeSlot): void {
+    if (slot.lyre.state === 'starting') this.#settle(slot, slot.lyre.stop(), 'stopped')
   }
 
   /** Ends a node without a goodbye. */
@@ -136,7 +146,9 @@ export class RunNodes {
   #settle(slot: NodeSlot, done: Promise<void>, state: 'started' | 'stopped'): void {
     const { lyre } = slot
     const settle = () => {
-      if (slot.lyre === lyre && slot.state === 'moving') slot.state = state
+      if (slot.lyre !== lyre || slot.state !== 'moving' || lyre.state !== state) return
+      slot.state = state
+      if (state === 'started') this.#started?.(slot)
     }
     // start() fails if another program has taken the port. The node can be started again.
     done.then(settle, () => {

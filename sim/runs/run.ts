@@ -399,9 +399,10 @@ class RunInProgress {
     this.#plan = plan
     this.#watch = watch
     this.#untilMs = untilMs
-    this.#workload = createWorkload(plan.workload, random.fork('workload'), (lyre) =>
-      this.#ask(lyre),
-    )
+    this.#workload = createWorkload(plan.workload, random.fork('workload'), {
+      ask: (lyre) => this.#ask(lyre),
+      ledger: () => this.#checker.ledger,
+    })
 
     // With several subnets there are no routers, so only nodes with several interfaces connect
     // them.
@@ -424,7 +425,8 @@ class RunInProgress {
     this.#checker = new Checker(this.#simulation, checkerOptions)
 
     this.#applicationFaults = new ApplicationFaults(this.#simulation, {
-      faults,
+      // A handler that throws would keep an event from the listeners of an obvious program.
+      faults: plan.workload === 'obvious' ? NO_FAULTS : faults,
       random: random.fork('habits'),
       blame: (node, about) => this.#checker.blame(node, about),
     })
@@ -443,10 +445,11 @@ class RunInProgress {
         // A node prints its advice to the program if nothing listens.
         slot.lyre.on('warning', () => {})
         // A reader of events() subscribes to values, and must not change the run by that.
-        if (!plan.bareNodes) slot.lyre.on('value', () => {})
+        if (!plan.bareNodes && plan.workload !== 'obvious') slot.lyre.on('value', () => {})
         this.#workload.prepare(slot)
         this.#applicationFaults.prepare(slot.lyre)
       },
+      started: (slot) => this.#workload.handleStart?.(slot),
     })
     this.#collector = this.#createCollector()
 

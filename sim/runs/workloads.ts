@@ -10,9 +10,12 @@ import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import { OPEN_NETWORK, type RunNetwork } from '../checker/checked-nodes.ts'
 import { SLOT_HEADER } from '../checker/encryption-checks.ts'
 import { LOGGED_AT } from '../checker/log-checks.ts'
+import type { ProgramLedger } from '../checker/program-ledger.ts'
 import type { Random } from '../world/random.ts'
+import { ObviousPrograms } from './obvious/obvious-programs.ts'
 import { drawRotatedNetwork, drawSealedNetwork } from './run-networks.ts'
 import type { NodeSlot, RunNodes } from './run-nodes.ts'
+import type { Workload } from './workload.ts'
 
 /** The names of all workloads. */
 export type WorkloadName =
@@ -29,6 +32,7 @@ export type WorkloadName =
   | 'sealed'
   | 'logs'
   | 'questions'
+  | 'obvious'
 
 /** A description of each workload. */
 export const WORKLOADS: Readonly<Record<WorkloadName, string>> = {
@@ -49,23 +53,8 @@ export const WORKLOADS: Readonly<Record<WorkloadName, string>> = {
   logs: 'like roam, but nodes log in bursts, stop and start again, and the collector moves and has its clock set too',
   questions:
     'like book, but nodes also wait for all others with synced(), right after their start and later',
-}
-
-/** Controls the applications of a run. */
-export interface Workload {
-  /** The options of a slot's nodes, and the subnets of all machines. */
-  options(index: number): LyreOptions
-  readonly subnets: readonly string[]
-  /** Whether queues are so short that peers may exceed them. */
-  readonly hasShortQueues: boolean
-  /** The network of a slot's nodes. */
-  networkOf(index: number): RunNetwork
-  /** Call this for each new node. */
-  prepare(slot: NodeSlot): void
-  /** Starts acting. */
-  begin(runNodes: RunNodes): void
-  /** Stops acting and answering. Running nodes continue to run. */
-  end(): void
+  obvious:
+    'small programs as the guide shows them: they start, listen, shout with drained(), set values and stop',
 }
 
 /**
@@ -87,8 +76,16 @@ const GROUPS = Array.from({ length: 10 }, (_, index) => `GROUP00${index}`)
 /** Calls synced() on a node, and passes the result to the checker. */
 export type Ask = (lyre: Lyre) => void
 
-/** Creates a workload. */
-export function createWorkload(name: WorkloadName, random: Random, ask: Ask): Workload {
+/**
+ * Creates a workload.
+ * @param checks the parts of the checker that workloads report to. It is created after the
+ *   workload.
+ */
+export function createWorkload(
+  name: WorkloadName,
+  random: Random,
+  checks: { readonly ask: Ask; readonly ledger: () => ProgramLedger },
+): Workload {
   switch (name) {
     case 'book':
     case 'hostile':
@@ -114,7 +111,9 @@ export function createWorkload(name: WorkloadName, random: Random, ask: Ask): Wo
     case 'logs':
       return new Logs(random)
     case 'questions':
-      return new Questions(random, ask)
+      return new Questions(random, checks.ask)
+    case 'obvious':
+      return new ObviousPrograms(random, checks.ledger)
   }
 }
 

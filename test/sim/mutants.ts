@@ -7,8 +7,11 @@ import { Harmony } from '../../protocol/peers/harmony.ts'
 import { StalledSessions } from '../../protocol/peers/liveness/stalled-sessions.ts'
 import { Mailbox } from '../../protocol/peers/peer/mailbox.ts'
 import type { Invariant } from '../../sim/checker/findings.ts'
+import type { WorkloadName } from '../../sim/runs/workloads.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon-discovery.ts'
+import { ListQueries } from '../../src/node/lists/list-queries.ts'
 import { Lyre } from '../../src/node/lyre.ts'
+import { EventStream } from '../../src/node/reporting/event-stream.ts'
 import { Problems } from '../../src/node/reporting/problems.ts'
 import { Membership } from '../../src/node/security/membership.ts'
 import { Mesh } from '../../src/node/transport/mesh.ts'
@@ -19,7 +22,7 @@ export type Mutant = {
   readonly breaks: readonly Invariant[]
   /** The options of the run. Default: `soak` without faults. */
   readonly faults?: string
-  readonly workload?: 'book' | 'soak' | 'roam' | 'rolling' | 'flood' | 'sealed' | 'questions'
+  readonly workload?: WorkloadName
   readonly fidelity?: 'wire' | 'message'
   /**
    * Replaces the methods.
@@ -48,6 +51,8 @@ function wrap(
     methods[name] = original
   }
 }
+
+const ended = new WeakSet<EventStream>()
 
 /** An effect of Harmony, which may be about a peer. */
 type AnyEffect = {
@@ -516,5 +521,33 @@ export const MUTANTS: readonly Mutant[] = [
     // In a calm network, the search of the start has found all nodes already.
     faults: 'loss=0.3',
     make: () => wrap(Lyre.prototype, 'synced', async () => ({ isComplete: true, missing: [] })),
+  },
+  {
+    name: 'ends its search at once',
+    breaks: ['I26'],
+    workload: 'obvious',
+    make: () =>
+      wrap(ListQueries.prototype, 'sync', async () => ({ isComplete: true, missing: [] })),
+  },
+  {
+    name: 'drops the messages that wait for a loop when it stops',
+    breaks: ['I27'],
+    workload: 'obvious',
+    make: () =>
+      wrap(EventStream.prototype, 'end', (original, self: EventStream) => {
+        const isFirst = !ended.has(self)
+        ended.add(self)
+        return isFirst ? self.return() : original()
+      }),
+  },
+  {
+    name: 'emits stop before it has stopped reading',
+    breaks: ['I28'],
+    workload: 'obvious',
+    make: () =>
+      wrap(Lyre.prototype, 'stop', (original, self: Lyre, args) => {
+        self.emit('stop', { type: 'stop' })
+        return original(...args)
+      }),
   },
 ]

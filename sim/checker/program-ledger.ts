@@ -1,0 +1,159 @@
+// Says which program has to get what, from the programs' own accounts of their work. The other
+// checks follow the nodes. This one knows only what a program does and is told. (I26 to I28)
+
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { NEVER } from '../../protocol/base/time.ts'
+import type { Fault, SimulatedNode } from '../world/history.ts'
+import type { Report } from './findings.ts'
+import type { RecentFaults } from './recent-faults.ts'
+import type { Conditions } from './session-checks.ts'
+
+/** How long a fault can have effects. */
+const AFTERMATH_MS = 60_000
+/** Peers know of a join after this time, in addition to its travel time. */
+const JOIN_MS = 10
+/** On links that take longer, the handshakes with a peer do not fit into the search. */
+const TRAVEL_MS_MAX = 100
+
+/** A message of a program. */
+interface Sent {
+  readonly number: number
+  /** The peers that the node has named as its recipients. */
+  readonly recipients: readonly Uuid[]
+}
+
+/** The account of one program, which the program fills in. */
+export class ProgramAccount {
+  readonly simulated: SimulatedNode
+  /** The group whose messages it handles. */
+  group: string | undefined
+  /** Since when it runs, is in its group and reads. */
+  readyAt = NEVER
+  /** Whether a fault has ended its process, or has stopped its node with `lingerMs: 0`. */
+  isCutShort = false
+  /** Whether its stop has warned of messages without a confirmation. */
+  isWarned = false
+  /** The messages since the last calm. */
+  sent: Sent[] = []
+  /** For each peer, the messages that its `exit` events have reported as lost. */
+  readonly lostCounts = new Map<Uuid, number>()
+
+  constructor(simulated: SimulatedNode) {
+    this.simulated = simulated
+  }
+}
+
+/** The accounts of all programs of a run. */
+export class ProgramLedger {
+  readonly #clock: { readonly now: number }
+  readonly #recentFaults: RecentFaults
+  readonly #conditions: Conditions
+  readonly #report: Report
+  readonly #accounts = new Set<ProgramAccount>()
+  /** The numbers of the handled messages. Several programs may have had the same uuid. */
+  readonly #handled = new Map<Uuid, Set<number>>()
+  #messageCount = 0
+
+  constructor(
+    run: { readonly clock: { readonly now: number }; readonly recentFaults: RecentFaults },
+    conditions: Conditions,
+    report: Report,
+  ) {
+    this.#clock = run.clock
+    this.#recentFaults = run.recentFaults
+    this.#conditions = conditions
+    this.#report = report
+  }
+
+  open(node: SimulatedNode): ProgramAccount {
+    const account = new ProgramAccount(node)
+    this.#accounts.add(account)
+    return account
+  }
+
+  handleFault(fault: Fault): void {
+    if (fault.type !== 'crash' && fault.type !== 'move') return
+    for (const account of this.#accounts) account.isCutShort ||= account.simulated === fault.node
+  }
+
+  /** @returns the number of the message, which its recipients pass to handleMessage(). */
+  addMessage(sender: ProgramAccount, recipients: readonly Uuid[]): number {
+    const number = ++this.#messageCount
+    sender.sent.push({ number, recipients })
+    return number
+  }
+
+  /**
+   * Checks a program's first shout after its start(). checkCalm() checks that its recipients get
+   * it.
+   */
+  checkFirstShout(sender: ProgramAccount, group: string, recipients: readonly Uuid[]): void {
+    const { losesBeacons, isSlow, travelMs } = this.#conditions
+    if (losesBeacons || isSlow || travelMs > TRAVEL_MS_MAX) return
+
+    const { now } = this.#clock
+    for (const member of this.#accounts) {
+      const { simulated, readyAt } = member
+      const isRunning = simulated.state === 'running' && simulated.lyre?.state === 'started'
+      const isMember = member.group === group && readyAt < now - JOIN_MS - travelMs
+      if (member === sender || !isRunning || !isMember || recipients.includes(simulated.uuid))
+        continue
+
+      const pair = [sender.simulated, simulated] as const
+      if (this.#recentFaults.has(pair, now - AFTERMATH_MS, 'start', 'stop')) continue
+      const expected = `its first shout to reach each running member of ${group}`
+      this.#report('I26', { node: sender, peer: member, expected, seen: 'it leaves one out' })
+    }
+  }
+
+  handleMessage({ simulated: { uuid } }: ProgramAccount, number: number): void {
+    this.#handled.set(uuid, (this.#handled.get(uuid) ?? new Set()).add(number))
+  }
+
+  /** A program has got a message or a value after its event `stop`. */
+  handleLateEvent(node: ProgramAccount, type: string): void {
+    this.#report('I28', { node, expected: 'no message after the event stop', seen: type })
+  }
+
+  /** Call this after a calm, when each message has been handled or given up. */
+  checkCalm(): void {
+    for (const account of this.#accounts) this.#checkMessages(account)
+
+    this.#handled.clear()
+    for (const account of this.#accounts) {
+      account.sent = []
+      account.lostCounts.clear()
+      if (account.simulated.state === 'crashed') this.#accounts.delete(account)
+    }
+  }
+
+  #checkMessages(sender: ProgramAccount): void {
+    if (sender.isCutShort || sender.isWarned) return
+
+    const missingCounts = new Map<Uuid, number>()
+    for (const sent of sender.sent) {
+      for (const uuid of sent.recipients) {
+        if (!this.#hasHandled(uuid, sent))
+          missingCounts.set(uuid, 1 + (missingCounts.get(uuid) ?? 0))
+      }
+    }
+
+    // Messages that have waited in vain for the return of a peer are counted by a problem.
+    const problems = sender.simulated.lyre?.problems() ?? []
+    const droppedCount = problems.reduce((sum, { count = 0 }) => sum + count, 0)
+
+    for (const [uuid, missingCount] of missingCounts) {
+      const lostCount = droppedCount + (sender.lostCounts.get(uuid) ?? 0)
+      const recipients = [...this.#accounts].filter(({ simulated }) => simulated.uuid === uuid)
+      // A node confirms a message before its program has handled it.
+      if (missingCount <= lostCount || recipients.some(({ isCutShort }) => isCutShort)) continue
+
+      const expected = `${missingCount} unhandled messages to be reported as lost`
+      this.#report('I27', { node: sender, peer: recipients[0], expected, seen: `${lostCount}` })
+    }
+  }
+
+  #hasHandled(uuid: Uuid, { number }: Sent): boolean {
+    return this.#handled.get(uuid)?.has(number) === true
+  }
+}
