@@ -15,7 +15,7 @@ const ORDER = {
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'close-reasons.ts, host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'reporting < lifecycle < usage-warnings, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings < driver.ts < burst-error.ts < congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-assembly.ts < lyre.ts < node-internals.ts < additions',
+    'reporting < lifecycle + usage-warnings + security + transport + discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices < parts, siblings < driver.ts < burst-error.ts < congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-core.ts < ending, starting, sync-waits.ts < node-assembly.ts < node-internals.ts < sibling-creation.ts < lyre.ts < additions',
   'sim/':
     'world < assertions.ts + devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < index.ts',
   'web/': 'shared < client, server < page',
@@ -64,7 +64,7 @@ const SHOUTS = 'protocol/services/exact-shouts.ts'
 
 /** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
 const HELPERS =
-  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/text-encoding.ts src/base/times.ts src/base/version.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
+  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/text-encoding.ts src/base/times.ts src/base/version.ts src/base/warn.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
 
 /** What the command and the fleet code need of nodes, and users do not. */
 const UNEXPORTED = 'protocol/status/shared-causes.ts src/libraries/devices/has-devices.ts'
@@ -85,7 +85,7 @@ const IMPORTS_ONLY = {
   'src/project/':
     'protocol/ src/errors.ts src/base/ src/node/options/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
   // The fleet code may use the inside of updates, so that its needs do not become exports.
-  'src/fleet/': `protocol/base/ protocol/updates/ protocol/zre/zre.ts src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/credentials.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
+  'src/fleet/': `protocol/base/ protocol/updates/ protocol/zre/zre.ts src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts ${NODE_INTERNALS} src/base/credentials.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/base/text-encoding.ts src/index.ts ${LIBRARY_ENTRIES} ${UNEXPORTED}`,
   'src/log-store/': `src/index.ts src/json-lines/ src/base/disk-reserve.ts ${HELPERS}`,
   'src/pipe/': `src/index.ts src/node/log/foreign-levels.ts src/node/log/stream-backpressure.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
@@ -125,7 +125,7 @@ const PACKAGES = {
   'src/host/system/': 'node:* multicast-dns @noble/ciphers',
   'src/node/reporting/ src/node/lifecycle/ src/node/channels/ src/node/log/ src/node/status/ src/node/additions/':
     'eventemitter3',
-  'src/node/*.ts src/node/siblings/': 'eventemitter3 uuid',
+  'src/node/*.ts src/node/siblings/ src/node/parts/': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`src/json-lines/ ${ENGINES} ${ZEROMQ}`]: 'node:*',
   'src/formats/': 'node:* fflate',
@@ -256,8 +256,7 @@ export default {
   options: {
     tsPreCompilationDeps: true,
     tsConfig: { fileName: 'tsconfig.json' },
-    // internals.ts gives all parts of a node the type of the whole, which imports these parts.
-    doNotFollow: { path: ['(^|/)(node_modules|dist[^/]*)/', '^src/base/internals.ts$'] },
+    doNotFollow: { path: '(^|/)(node_modules|dist[^/]*)/' },
     enhancedResolveOptions: {
       exportsFields: ['exports'],
       conditionNames: ['import', 'require', 'node', 'default'],

@@ -2,11 +2,11 @@
 // exports if a program needs only a node.
 
 import { hideOwnSecrets } from './base/secret-redaction.ts'
-import { awaitedBy, noteSignal } from './base/signalled-stop.ts'
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
 import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
 import { Lyre } from './node/lyre.ts'
+import { awaitedBy, noteSignal } from './node/node-internals.ts'
 import { withDevNetwork } from './node/options/dev-network.ts'
 import { withVariables } from './node/options/environment-options.ts'
 import { type KeyPlaces, readUserKey, withMachineKey } from './node/options/machine-key.ts'

@@ -140,7 +140,7 @@ export class ProgramLedger {
 
     // Messages that have waited in vain for the return of a peer are counted by a problem.
     const problems = sender.simulated.lyre?.problems() ?? []
-    const droppedCount = problems.reduce((sum, { count = 0 }) => sum + count, 0)
+    const droppedCount = problems.reduce((sum, { count }) => sum + (count ?? 0), 0)
 
     for (const [uuid, missingCount] of missingCounts) {
       const lostCount = droppedCount + (sender.lostCounts.get(uuid) ?? 0)

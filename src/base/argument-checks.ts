@@ -4,7 +4,7 @@
 import { utf8 } from '../../protocol/base/bytes.ts'
 import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
-import { internalsOf } from './internals.ts'
+import { isOwnNode } from './node-registry.ts'
 
 /** The values that an option may have. */
 export interface NumberRange {
@@ -90,7 +90,7 @@ export function checkReachable(lyre: unknown, call: string): void {
     )
   }
 
-  if (internalsOf(lyre) !== undefined) return
+  if (isOwnNode(lyre)) return
   throw new UsageError(
     `${call} got a node of another copy of Lyre. Keep Lyre out of the bundle (in next.config: serverExternalPackages: ['lyre']), or run npm dedupe if it is installed twice`,
   )

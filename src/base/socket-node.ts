@@ -4,7 +4,7 @@
 import type { KeyHolder } from '../../protocol/devices/effective-rights.ts'
 import type { Mechanism } from '../../protocol/zmtp/mechanism.ts'
 import type { Host } from '../host/host.ts'
-import { internalsOf } from './internals.ts'
+import { NodeRegistry } from './node-registry.ts'
 
 /** A node, as sockets see it. */
 export interface SocketNode {
@@ -71,11 +71,13 @@ export interface FollowedValue {
   readonly value: unknown
 }
 
+export const SOCKET_NODE_OPENERS = new NodeRegistry<() => SocketNode>()
+
 let findCaller: () => object | undefined = () => undefined
 
 /** Undefined if this is no node of this copy of Lyre. */
 export function socketNodeOf(lyre: unknown): SocketNode | undefined {
-  return internalsOf(lyre)?.openSocketNode()
+  return SOCKET_NODE_OPENERS.get(lyre)?.()
 }
 
 /** Installs the simulation's function that returns the node of the currently running program. */

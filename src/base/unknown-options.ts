@@ -6,7 +6,7 @@ import { UsageError } from '../errors.ts'
 import { checkObject } from './argument-checks.ts'
 import { similarNames, suggestName } from './nearest-name.ts'
 import { hideSecrets } from './secret-redaction.ts'
-import { warn } from './warn.ts'
+import { createWarning, warn } from './warn.ts'
 
 /** An object with a key for each option of a type. The compiler notices if one is missing. */
 export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, unknown>>
@@ -21,7 +21,7 @@ interface Mistake {
   readonly type: 'warning'
   readonly code: 'option-unknown' | 'group-wildcard'
   readonly text: string
-  readonly causes: []
+  readonly causes: readonly never[]
 }
 
 /** A node, or a tab. */
@@ -155,7 +155,7 @@ function report(node: WarnedNode | undefined, code: Mistake['code'], mistake: st
   if (reported.has(text)) return
   reportedOf.set(node ?? NO_NODE, reported.set(text, true))
 
-  const warning: Mistake = { type: 'warning', code, text, causes: [] }
+  const warning: Mistake = createWarning(code, text)
   if (node === undefined) warn(node, warning)
   else node.clock.defer(() => warn(node, warning))
 }

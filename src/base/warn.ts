@@ -1,10 +1,19 @@
-// The one way in which a warning reaches a program that may listen to none.
+// Creates each event `warning`, and gets it to a program that may listen to none.
 
 import { sanitize } from './wording.ts'
 
 interface Warning {
   readonly type: 'warning'
   readonly text: string
+}
+
+/** @param causes the likeliest first. */
+export function createWarning<Code extends string, Cause = never>(
+  code: Code,
+  text: string,
+  causes: readonly Cause[] = [],
+): Warning & { readonly code: Code; readonly causes: readonly Cause[] } {
+  return { type: 'warning', code, text, causes }
 }
 
 /**

@@ -2,8 +2,8 @@
 // docs/internals.md says how to use them. The package does not export it.
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import { internalsOf, requireInternals } from '../base/internals.ts'
 import type { Lyre } from '../node/lyre.ts'
+import { INTERNALS } from '../node/node-internals.ts'
 
 export { onAbort, pause } from '../base/abort-signals.ts'
 export {
@@ -78,9 +78,7 @@ export type {
 } from '../host/host.ts'
 export { saveFile } from '../host/saving/save-file.ts'
 export type { Channel, ChannelMessage } from '../node/channels/channel.ts'
-export { peerChannelsOf } from '../node/channels/peer-channels.ts'
 export type { SendQueues, SlowPeers } from '../node/channels/slow-peers.ts'
-export { describerOf } from '../node/descriptions/describer.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/peer-descriptions.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
 export { meetChannel } from '../node/ending/young-node-delivery.ts'
@@ -90,7 +88,7 @@ export type {
   Exit,
   ReportUnsent,
   Unsent,
-} from '../node/lifecycle/stop-participant.ts'
+} from '../node/lifecycle/stop-tasks.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
@@ -103,7 +101,6 @@ export type { MetricSource } from '../node/status/library-metrics.ts'
 export type { MetricSample, Metrics } from '../node/status/metrics.ts'
 export { warnOfDates } from '../node/usage-warnings/dates.ts'
 export { usageWarningsOf } from '../node/usage-warnings/usage-warnings.ts'
-export { wantUnseen } from '../node/values/hidden-subscriptions.ts'
 export { checkJsonWrite } from '../node/values/json-writes.ts'
 export {
   type InputAt,
@@ -133,7 +130,7 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
   return (lyre) => {
     // Key by the node's internals, so that a wrapper object gets the same state as the node that it
     // wraps.
-    const node = internalsOf(lyre) ?? lyre
+    const node = INTERNALS.get(lyre) ?? lyre
     if (!states.has(node)) states.set(node, create(lyre))
     return states.get(node) as State
   }
@@ -144,7 +141,15 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
  * later changes itself. It does not count as a read of the program either.
  */
 export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
-  return requireInternals(lyre).openValues().list(key)
+  return INTERNALS.require(lyre).openValues().list(key)
 }
+export { createWarning } from '../base/warn.ts'
 export type { LoopOwner } from '../node/lifecycle/work-context.ts'
-export { heldEventsOf, settingsOf, workContextOf } from '../node/node-internals.ts'
+export {
+  describerOf,
+  heldEventsOf,
+  peerChannelsOf,
+  settingsOf,
+  wantUnseen,
+  workContextOf,
+} from '../node/node-internals.ts'

@@ -9,10 +9,10 @@ import { ResettableTimer, type TimeBase } from '../base/resettable-timer.ts'
 import { UsageError } from '../errors.ts'
 import type { Channel } from '../node/channels/channel.ts'
 import { SlowPeers } from '../node/channels/slow-peers.ts'
-import { joinStopOfRun } from '../node/lifecycle/run-participant.ts'
-import type { StopHook, StopParticipant } from '../node/lifecycle/stop-participant.ts'
-import { joinStop } from '../node/lifecycle/stop-participant.ts'
+import type { Run } from '../node/lifecycle/run.ts'
+import type { StopHook, StopStep, StopTask } from '../node/lifecycle/stop-tasks.ts'
 import type { Lyre } from '../node/lyre.ts'
+import { lifecycleOf } from '../node/node-internals.ts'
 import { listen } from '../node/reporting/library-listeners.ts'
 import { type ProblemOptions, Problems } from '../node/reporting/problems.ts'
 import { type WarningCode, type WarningOptions, Warnings } from '../node/reporting/warnings.ts'
@@ -39,7 +39,8 @@ export class Scope {
   /** The promises returned by asynchronous cleanup functions. undone() waits for them. */
   readonly #undoing: Promise<unknown>[] = []
   /** Undefined if the scope outlives the stops of its node. */
-  readonly #stopHooks: StopHook[] | undefined
+  readonly #run: Run | undefined
+  readonly #stopHooks: StopHook[] = []
   #isHeld = false
   #isClosed = false
 
@@ -64,12 +65,15 @@ export class Scope {
       this.setVersion(undefined)
     })
     if (kind !== 'over-restarts') {
-      this.#stopHooks = []
-      const leave = joinStopOfRun(lyre, {
-        servesHandlers: kind === 'store',
-        flush: (context) => this.#handleStop(context),
-        end: () => this.close(),
-      })
+      this.#run = lifecycleOf(lyre).latest
+      const step = kind === 'store' ? 'stores' : 'flush'
+      const leaveHooks = this.#run.onStop(step, (context) => this.#handleStop(context))
+      // The step above is over if the scope opens during the stop.
+      const leaveEnd = this.#run.onStop('end', () => this.close())
+      const leave = (): void => {
+        leaveHooks()
+        leaveEnd()
+      }
       this.own(() => (this.#undoing.length === 0 ? leave() : this.undone().then(leave)))
     }
     this.own(onAbort(signal, () => this.end(signal?.reason)))
@@ -106,7 +110,7 @@ export class Scope {
     this.#isHeld = true
     try {
       const running = job()
-      this.#stopHooks?.push(() => Promise.allSettled([running]))
+      this.#stopHooks.push(() => Promise.allSettled([running]))
       return await running
     } finally {
       this.close()
@@ -222,16 +226,13 @@ export class Scope {
    * for the hook.
    */
   beforeStop(hook: StopHook): void {
-    if (this.#stopHooks === undefined) this.own(this.lyre.beforeStop(hook))
+    if (this.#run === undefined) this.own(this.lyre.beforeStop(hook))
     else this.#stopHooks.push(hook)
   }
 
-  /**
-   * Registers a participant in the node's shutdown until the scope closes, for steps that
-   * beforeStop() does not cover.
-   */
-  joinStop(participant: StopParticipant): void {
-    this.own(joinStop(this.lyre, participant))
+  /** Adds a task to the node's stop until the scope closes, for other steps than beforeStop(). */
+  onStop<Step extends StopStep>(step: Step, task: StopTask<Step>): void {
+    this.own((this.#run ?? lifecycleOf(this.lyre)).onStop(step, task))
   }
 
   /**
@@ -313,7 +314,7 @@ export class Scope {
   }
 
   async #handleStop(context: Parameters<StopHook>[0]): Promise<void> {
-    const hooks = this.#isClosed ? [] : (this.#stopHooks ?? [])
+    const hooks = this.#isClosed ? [] : this.#stopHooks
     this.#isHeld = true
     this.end()
     try {

@@ -4,8 +4,10 @@
 import { EventEmitter } from 'eventemitter3'
 import { channelOfGroup, STARTING_GROUP } from '../../protocol/channels/channels.ts'
 import type { CallSite } from '../base/call-site.ts'
-import type { NodeAssembly } from '../base/internals.ts'
 import { BurstError } from './burst-error.ts'
+import type { Channels } from './channels/channels.ts'
+import type { Driver } from './driver.ts'
+import type { NodeContext } from './parts/node-context.ts'
 import type { PublicNode } from './public-node.ts'
 import { Backlog } from './reporting/backlog.ts'
 import { Backlogs } from './reporting/backlogs.ts'
@@ -15,6 +17,7 @@ import { HeldEvents, type ProgramEvent } from './reporting/held-events.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 import { Warnings } from './reporting/warnings.ts'
 import { WatchedListeners } from './reporting/watched-listeners.ts'
+import { HeardEvents } from './status/heard-events.ts'
 
 /** A feature that follows the events of its node. */
 export interface EventObserver {
@@ -28,7 +31,7 @@ const SLOW_LOOP =
   'not get lost. If you no longer read the events, abort their signal'
 
 /** A handler of a message or value could switch on again what that of `stop` has switched off. */
-const WITHHELD_AFTER_STOP: ReadonlySet<string> = new Set(['whisper', 'shout', 'value', 'stop'])
+const WITHHELD_AFTER_STOP: ReadonlySet<string> = new Set(['whisper', 'shout', 'value'])
 
 /** It reaches only the program's handlers, while `Lyre.emit()` reaches libraries too. */
 const { emit: emitToProgram } = EventEmitter.prototype
@@ -37,28 +40,43 @@ const { emit: emitToProgram } = EventEmitter.prototype
 export class Dispatcher {
   readonly held = new HeldEvents((event) => this.#deliver(event))
   readonly backlogs: Backlogs
+  readonly heardEvents: HeardEvents
   readonly watchedListeners: WatchedListeners
+  /** Undefined until the first channel opens. */
+  channels: Channels | undefined
   readonly #lyre: PublicNode
-  readonly #node: NodeAssembly
+  readonly #node: NodeContext
+  readonly #driver: Driver
+  readonly #observers: () => readonly (EventObserver | undefined)[]
   readonly #warnings: Warnings
   readonly #streams = new Set<EventStream>()
-  /** Whether the program has got the `stop` of the stop that is still under way. */
-  #hasAnnouncedStop = false
 
-  constructor(lyre: PublicNode, node: NodeAssembly) {
+  /** @param observers the features that follow the events, in the order in which they get each. */
+  constructor(
+    lyre: PublicNode,
+    node: NodeContext,
+    driver: Driver,
+    observers: () => readonly (EventObserver | undefined)[],
+  ) {
     this.#lyre = lyre
     this.#node = node
+    this.#driver = driver
+    this.#observers = observers
+    this.heardEvents = new HeardEvents(
+      (uuid) => node.harmony.peer(uuid),
+      (event) => this.emit(event),
+    )
     this.#warnings = new Warnings(lyre, node.problems)
     this.backlogs = new Backlogs({
       warnings: this.#warnings,
       now: () => node.host.clock.now(),
       reportBehind: (sender) => {
-        node.harmony.reportBehind(sender, node.driver.commandTime())
-        node.driver.run()
+        node.harmony.reportBehind(sender, driver.commandTime())
+        driver.run()
       },
       reportCaughtUp: () => {
-        node.harmony.reportCaughtUp(node.driver.now())
-        node.driver.run()
+        node.harmony.reportCaughtUp(driver.now())
+        driver.run()
       },
     })
     this.watchedListeners = new WatchedListeners(new Backlog(this.backlogs, true), (error) =>
@@ -99,8 +117,8 @@ export class Dispatcher {
 
   /** A warning that a library has emitted also reaches the streams and the log. */
   handleWarning(warning: WarningEvent): void {
-    const { driver, hooks } = this.#node
-    driver.log.handleWarning(warning)
+    const { hooks } = this.#node
+    this.#driver.parts.log.handleWarning(warning)
     // A stream has its `overrun` instead, whose count this warning must not raise.
     if (warning.code !== 'events-missed') for (const stream of this.#streams) stream.push(warning)
     hooks?.handleWake()
@@ -122,11 +140,11 @@ export class Dispatcher {
   }
 
   #dispatchChange(event: LyreEvent): void {
-    const { harmony, observers } = this.#node
+    const { harmony } = this.#node
     if (event.type === 'enter' && harmony.hasJoined(event.peer.uuid, STARTING_GROUP))
       this.held.holdPeer(event.peer.uuid)
 
-    for (const observer of observers) observer?.handleEvent(event)
+    for (const observer of this.#observers()) observer?.handleEvent(event)
     if (event.type === 'leave' && event.group === STARTING_GROUP)
       this.held.releasePeer(event.peer.uuid)
     // The groups of channels are not the program's.
@@ -136,7 +154,8 @@ export class Dispatcher {
 
   /** Each message passes here, so it meets only the few features that need it, and no list. */
   #dispatchMessage(given: ReceivedMessage): void {
-    const { heardEvents, hooks, channels, rights } = this.#node
+    const { hooks, rights } = this.#node
+    const { heardEvents, channels } = this
     heardEvents.handleEvent(given)
     hooks?.handleEvent(given)
 
@@ -159,21 +178,26 @@ export class Dispatcher {
   /** Gives an event to the libraries, and then to the program. */
   emit(event: ProgramEvent): void {
     if (this.#node.listeners.emit(event.type, event)) this.#node.hooks?.handleWake()
-    if (this.#hasAnnouncedStop && WITHHELD_AFTER_STOP.has(event.type)) {
-      this.#hasAnnouncedStop = event.type !== 'stop'
+    if (this.#node.lifecycle.current.isAnnounced && WITHHELD_AFTER_STOP.has(event.type))
       this.#settle()
-    } else if (this.held.isActive && event.type !== 'start') this.held.add(event)
+    else if (this.held.isActive && event.type !== 'start') this.held.add(event)
     else this.#deliver(event)
     if (this.held.isActive) this.#node.waiters.settle()
   }
 
-  /**
-   * Gives the program the event `stop` although the stop is still under way, because programs
-   * switch their outputs off there. Libraries get it at the end.
-   */
-  announceStop(): void {
-    this.#hasAnnouncedStop = true
-    this.held.add({ type: 'stop' })
+  /** Gives the program the event `stop`. A long stop does that while it is still under way. */
+  emitStop(): void {
+    this.#node.work.outside(() => this.held.add({ type: 'stop' }))
+  }
+
+  /** Gives features and libraries the event `stop`, at the end of a run. */
+  dispatchEnd(): void {
+    const event = { type: 'stop' } as const
+    this.#node.work.outside(() => {
+      for (const observer of this.#observers()) observer?.handleEvent(event)
+      this.#node.listeners.emit(event.type, event)
+    })
+    this.#settle()
   }
 
   /** Reports an error that a listener has thrown. */
@@ -190,7 +214,7 @@ export class Dispatcher {
   }
 
   #deliver(event: ProgramEvent): void {
-    const { hooks, channels, waiters } = this.#node
+    const { hooks, waiters } = this.#node
     if (isForHandlersOnly(event)) {
       if (this.#callHandlers(event)) hooks?.handleWake()
       return
@@ -202,7 +226,7 @@ export class Dispatcher {
     if (hasStreams) for (const stream of this.#streams) stream.push(event)
     // A simulation has to wake up for an exit if there are channels, whose handlers have run.
     const isHeard = this.#callHandlers(event) || hasStreams
-    if (isHeard || (channels !== undefined && event.type === 'exit')) hooks?.handleWake()
+    if (isHeard || (this.channels !== undefined && event.type === 'exit')) hooks?.handleWake()
     hooks?.handleEmitted(event)
     waiters.settle()
     if (ending !== undefined) for (const stream of ending) stream.end()

@@ -34,22 +34,22 @@ import { UsageError } from '../errors.ts'
 import type { Disk, Host } from '../host/host.ts'
 import type { Channel } from './channels/channel.ts'
 import type { Dispatcher } from './dispatcher.ts'
-import type { Driver } from './driver.ts'
 import { type Round, repeat } from './lifecycle/periodic-loop.ts'
-import type { StopHook, StopParticipant } from './lifecycle/stop-participant.ts'
+import type { StopHook, StopStep, StopTask } from './lifecycle/stop-tasks.ts'
 import type { FindOptions, Found, List } from './lists/list-queries.ts'
-import { awaitStart } from './lists/sync-waits.ts'
 import { recordedLevelOf } from './log/foreign-levels.ts'
 import { readLogArguments } from './log/log-arguments.ts'
 import { NodeAssembly } from './node-assembly.ts'
+import type { NodeCore } from './node-core.ts'
+import { INTERNALS } from './node-internals.ts'
 import type { LyreLimits, LyreOptions } from './options/options.ts'
 import { checkLogLevel, copyNodeOptions, resolveOptions } from './options/settings.ts'
 import type { LyreEvents } from './reporting/events.ts'
 import { EVENT_NAMES, type LyreEvent, type OverrunEvent } from './reporting/events.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 import { checkGroup, type Sender } from './sender.ts'
+import { createSibling } from './sibling-creation.ts'
 import { deliverEarlierRun, isDeliveryVisitor } from './siblings/earlier-run-delivery.ts'
-import { createSibling } from './siblings/sibling-creation.ts'
 import { hooksOfSibling, type SiblingOptions } from './siblings/sibling-nodes.ts'
 import { createSubfolder } from './state/subfolders.ts'
 import { type ReportOptions, reportOwn } from './status/application-problems.ts'
@@ -58,6 +58,7 @@ import { type MetricSource, withSources } from './status/library-metrics.ts'
 import type { Metrics } from './status/metrics.ts'
 import type { StatusWatch } from './status/status-watches.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
+import { awaitStart } from './sync-waits.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
 import { checkSubscriptions } from './values/own-subscriptions.ts'
 import type { OwnValue, ValueOptions } from './values/values.ts'
@@ -77,8 +78,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   readonly clock: NodeClock
   readonly #node: NodeAssembly
+  readonly #core: NodeCore
   readonly #harmony: Harmony
-  readonly #driver: Driver
   readonly #sender: Sender
   readonly #events: Dispatcher
 
@@ -90,10 +91,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
     super()
     this.clock = lendClock(clockOf(host), () => hooks?.handleWake())
     this.#node = new NodeAssembly(this, resolveOptions(options, stableId), host, hooks)
-    this.#harmony = this.#node.harmony
-    this.#driver = this.#node.driver
-    this.#sender = this.#node.sender
-    this.#events = this.#node.events
+    this.#core = this.#node.core
+    this.#harmony = this.#core.harmony
+    this.#sender = this.#core.sender
+    this.#events = this.#core.events
+    INTERNALS.set(this, this.#node)
     if (options.state === undefined) return
 
     const create = (all: LyreOptions): Lyre => new Lyre(all, host, hooks && hooksOfSibling(hooks))
@@ -111,7 +113,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * unless `keepUuid` is set.
    */
   get uuid(): Uuid {
-    return this.#node.uuid
+    return this.#core.uuid
   }
 
   /**
@@ -120,14 +122,14 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * `DEVICE/` before it.
    */
   get name(): string {
-    return this.#node.membership.gate?.ownName(this.#node.givenName) ?? this.#node.givenName
+    return this.#core.membership.gate?.ownName(this.#core.givenName) ?? this.#core.givenName
   }
 
   /**
    * This machine in the list of devices. Undefined without a device key, or if that is not listed.
    */
   get device(): Device | undefined {
-    return this.#node.membership.gate?.own
+    return this.#core.membership.gate?.own
   }
 
   /**
@@ -135,7 +137,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * and `X-LYRE-INCARNATION`, the number of starts.
    */
   get headers(): Headers {
-    return this.#driver.headers
+    return this.#core.parts.headers
   }
 
   /**
@@ -143,7 +145,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * sibling `identity`. Else undefined.
    */
   get stableId(): string | undefined {
-    return this.#node.identity?.id ?? this.#node.settings.headers[ID_HEADER]
+    return this.#core.identity?.id ?? this.#core.settings.headers[ID_HEADER]
   }
 
   /**
@@ -152,7 +154,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if the host of this node has no disk.
    */
   get disk(): Disk {
-    const { disk } = this.#node.host
+    const { disk } = this.#core.host
     if (disk === undefined) throw new UsageError('the host of this node has no disk')
     return disk
   }
@@ -171,7 +173,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
         `the name of a folder has 1 to 100 lower-case letters, digits, _ and -, not ${String(name)}`,
       )
     }
-    return createSubfolder(this, this.#node, name)
+    return createSubfolder(this, this.#core, name)
   }
 
   /**
@@ -179,7 +181,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   random(): number {
     const fractionOf = (fraction: number, byte: number) => (fraction + byte) / 256
-    return this.#node.host.random(6).reduce(fractionOf, 0)
+    return this.#core.host.random(6).reduce(fractionOf, 0)
   }
 
   /**
@@ -190,12 +192,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (!Number.isInteger(count) || count < 0 || count >= 2 ** 31) {
       throw new UsageError(`count has to be an integer from 0 to 2^31 - 1, not ${String(count)}`)
     }
-    return this.#node.host.random(count)
+    return this.#core.host.random(count)
   }
 
   /** The option `limits`, with all defaults. Libraries on this node keep to them. */
   get limits(): LyreLimits {
-    return { ...this.#node.settings.limits }
+    return { ...this.#core.settings.limits }
   }
 
   /**
@@ -204,7 +206,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   get timeouts(): Readonly<
     Record<'evasiveTimeoutMs' | 'silentTimeoutMs' | 'expiredTimeoutMs', number>
   > {
-    const { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs } = this.#node.settings
+    const { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs } = this.#core.settings
     return { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs }
   }
 
@@ -213,7 +215,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * virtual.
    */
   get host(): Host {
-    return this.#node.host
+    return this.#core.host
   }
 
   /**
@@ -221,12 +223,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * `stop(); start()` it is `starting`.
    */
   get state(): 'stopped' | 'starting' | 'started' | 'stopping' {
-    return this.#driver.state
+    return this.#core.lifecycle.state
   }
 
   /** Whether the node has a network key, and so encrypts all its connections. */
   get isSealed(): boolean {
-    return this.#node.membership.isSealed
+    return this.#core.membership.isSealed
   }
 
   /**
@@ -234,7 +236,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * `tcp://0.0.0.0:0` until the machine has an interface.
    */
   get endpoint(): string | undefined {
-    return this.#driver.endpoint
+    return this.#core.lifecycle.current.network?.watcher.addressState.endpoint
   }
 
   /**
@@ -252,18 +254,15 @@ export class Lyre extends EventEmitter<LyreEvents> {
     refuseUnknownOptions('start()', options, { signal: true })
     const { signal } = options
     checkSignal(signal)?.throwIfAborted()
-    if (this.#node.settings.want?.length) this.#node.openValues()
+    if (this.#core.settings.want?.length) this.#node.openValues()
     const { family } = this.#node
     family?.siblings.add(family.node)
-    const startCount = this.#driver.startCount + 1
     try {
-      await this.#driver.start(signal)
+      await this.#node.start(signal)
       family?.siblings.dialAll(family.node)
     } catch (error) {
-      this.#leaveFamily(startCount)
+      this.#leaveFamily()
       throw error
-    } finally {
-      this.#node.waiters.settle()
     }
     if (!signal?.aborted) return
     await this.stop()
@@ -291,18 +290,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const signal = checkSignal(options.signal ?? undefined)
     if (lingerMs !== undefined && !(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
-    const startCount = this.#driver.startCount
-    const readers = this.#driver.shutdown.begin()
-    const stopped = this.#driver.stop({ lingerMs, signal }, readers)
+    const stopped = this.#node.stop({ lingerMs, signal })
     await (this.#node.siblings?.stopWith(stopped, { lingerMs, signal }) ?? stopped)
-    this.#leaveFamily(startCount)
+    this.#leaveFamily()
     refuseUnknownOptions('stop()', options, { lingerMs: true, signal: true })
   }
 
   /** Detaches a sibling from its parent, unless start() was called again meanwhile. */
-  #leaveFamily(startCount: number): void {
+  #leaveFamily(): void {
     const { family } = this.#node
-    if (startCount === this.#driver.startCount) family?.siblings.delete(family.node)
+    if (this.state === 'stopped') family?.siblings.delete(family.node)
   }
 
   /**
@@ -326,16 +323,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   beforeStop(hook: StopHook): () => void {
     if (typeof hook !== 'function') throw new UsageError('beforeStop() takes a function')
-    return this.joinStop({ flush: (context) => hook(context) })
+    return this.onStop('flush', (context) => hook(context))
   }
 
   /**
-   * Like beforeStop(), with all steps of a stop. The adapters of documents need it, because they
+   * Like beforeStop(), for any step of a stop. The adapters of documents need it, because they
    * are bundles of their own, and cannot reach the internals of a node.
    * @internal
    */
-  joinStop(participant: StopParticipant): () => void {
-    return this.#driver.shutdown.join(participant)
+  onStop<Step extends StopStep>(step: Step, task: StopTask<Step>): () => void {
+    return this.#core.lifecycle.onStop(step, task)
   }
 
   /**
@@ -354,8 +351,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined } = {},
   ): Promise<void> {
     refuseUnknownOptions('every()', options, { signal: true, name: true })
-    const { hooks, work } = this.#node
-    return repeat(this, ms, round, options, { onError: hooks?.handleFailedRound, work })
+    const { hooks, work, lifecycle } = this.#core
+    const onError = hooks?.handleFailedRound
+    return repeat(this, ms, round, options, { onError, work, run: lifecycle.latest })
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */
@@ -494,7 +492,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     ...args: EventEmitter.EventArgs<LyreEvents, Type>
   ): boolean {
     if (type === 'warning') this.#events.handleWarning(args[0] as WarningEvent)
-    const isHeard = this.#node.listeners.emit(type, args[0])
+    const isHeard = this.#core.listeners.emit(type, args[0])
     return super.emit(type, ...args) || isHeard
   }
 
@@ -565,7 +563,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (endpoint === undefined) {
       throw new UsageError(`endpoint has to be tcp://HOST:PORT, not ${given}`)
     }
-    if (this.#driver.phase !== 'started') throw new UsageError('call start() before requirePeer()')
+    if (!this.#core.lifecycle.current.isOnline)
+      throw new UsageError('call start() before requirePeer()')
     this.#sender.dial(uuid, endpoint)
   }
 
@@ -600,7 +599,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   peerByStableId(id: string): Peer | undefined {
     const startsOf = ({ headers }: Peer) => Number(headers[INCARNATION_HEADER]) || 0
     const peers = this.peersByHeader(ID_HEADER, id)
-    if (!this.#node.rights.trustsId(id, peers)) return undefined
+    if (!this.#core.rights.trustsId(id, peers)) return undefined
     // On a tie the later peer wins, because a node on a read-only SD card cannot count its starts.
     return peers
       .sort((a, b) => startsOf(a) - startsOf(b))
@@ -674,8 +673,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     }
 
     const site = captureSite()
-    const leftMs = find() ? timeoutMs : await awaitStart(this.#node, { signal, timeoutMs, site })
-    return this.#node.waiters.wait(
+    const leftMs = find() ? timeoutMs : await awaitStart(this.#core, { signal, timeoutMs, site })
+    return this.#core.waiters.wait(
       { signal, timeoutMs: leftMs, site },
       {
         poll: find,
@@ -811,22 +810,26 @@ export class Lyre extends EventEmitter<LyreEvents> {
   log(level: LogLevel, text: string, fields?: LogFields): void
   log(level: string, ...values: unknown[]): void
   log(given: unknown, ...values: unknown[]): void {
-    const { level: known, text, fields } = readLogArguments(given, values, this.#driver.log.hide)
+    const {
+      level: known,
+      text,
+      fields,
+    } = readLogArguments(given, values, this.#core.parts.log.hide)
     const level = known ?? recordedLevelOf(this)
     if (known === undefined) {
       const advice = `log() got no known level, and logs the record as ${level}: pass error, warning, info or debug first`
-      this.#node.usageWarnings.warnSoon('level-unknown', advice)
+      this.#core.usageWarnings.warnSoon('level-unknown', advice)
     }
-    this.#driver.log.logText(level, text, fields)
+    this.#core.parts.log.logText(level, text, fields)
     if (level === 'error' || level === 'warning') noteLogged(text, fields)
   }
 
   /** The least severe level that is logged. You can change it at any time. Default: `off`. */
   get logLevel(): LogLevel | 'off' {
-    return this.#driver.log.level
+    return this.#core.parts.log.level
   }
   set logLevel(level: LogLevel | 'off') {
-    this.#driver.log.level = checkLogLevel(level)
+    this.#core.parts.log.level = checkLogLevel(level)
   }
 
   /**
@@ -834,7 +837,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * change.
    */
   problems(): Problem[] {
-    return this.#node.problems.list()
+    return this.#core.problems.list()
   }
 
   /**
@@ -846,7 +849,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if an argument is wrong.
    */
   report(code: string, text: string, options: ReportOptions = {}): () => void {
-    return reportOwn(this.#node.problems, this, { code, text, options })
+    return reportOwn(this.#core.problems, this, { code, text, options })
   }
 
   /**
@@ -857,10 +860,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   reportVolatile(path: string): () => void {
     if (typeof path !== 'string') throw new UsageError('reportVolatile() takes a path')
-    const folders = VolatileFolders.of(this, {
-      host: this.#node.host,
-      settings: this.#node.settings,
-    })
+    const folders = VolatileFolders.of(this, this.#core)
     return folders?.add(path) ?? (() => {})
   }
 
@@ -875,7 +875,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /** The current state of this node and of its peers, as plain JSON. */
   diagnostics(): Diagnostics {
-    return this.#driver.diagnostics()
+    return this.#core.parts.diagnostics()
   }
 
   /**
@@ -883,7 +883,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * histograms are only recorded from the first call on.
    */
   metrics(): Metrics {
-    return withSources(this.#driver.metrics(), this.#node.metricSources)
+    return withSources(this.#core.parts.meter.metrics(this.diagnostics()), this.#node.metricSources)
   }
 
   /**

@@ -1,109 +1,70 @@
-// Wires up the parts of a node. Plain Zyre needs only the peer state machine (Harmony), its driver,
-// the sender and the dispatcher.
-
-import { v4 } from 'uuid'
-import { bytesToUuid, type Uuid } from '../../protocol/base/bytes.ts'
 import { groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts'
-import { Harmony } from '../../protocol/peers/harmony.ts'
+import { DESCRIPTIONS_CHANNEL } from '../../protocol/descriptions/descriptions.ts'
 import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
 import { EVERY_KEY } from '../../protocol/values/subscriptions.ts'
 import { captureSite } from '../base/call-site.ts'
-import { Credentials } from '../base/credentials.ts'
-import { setInternals } from '../base/internals.ts'
 import { framesOf } from '../base/message-content.ts'
-import type { SocketNode } from '../base/socket-node.ts'
-import { checkTimeout, Waiters } from '../base/waiters.ts'
+import { SOCKET_NODE_OPENERS, type SocketNode } from '../base/socket-node.ts'
+import { checkTimeout } from '../base/waiters.ts'
 import { noteRead } from '../base/work-observer.ts'
-import type { Host } from '../host/host.ts'
+import type { Host, ProcessEnd } from '../host/host.ts'
 import { Channels } from './channels/channels.ts'
 import { createSendQueues } from './channels/send-queues.ts'
 import type { SendQueues } from './channels/slow-peers.ts'
 import { Congestion } from './congestion.ts'
-import type { Describer } from './descriptions/describer.ts'
-import type { PeerDescriptions } from './descriptions/peer-descriptions.ts'
-import { type DeviceGate, membershipOf } from './devices/device-gate.ts'
-import { createDeviceNode, type DeviceNode } from './devices/device-node.ts'
-import { Rights } from './devices/rights.ts'
+import { Describer } from './descriptions/describer.ts'
+import { DESCRIPTION_OPENERS, PeerDescriptions } from './descriptions/peer-descriptions.ts'
+import type { DeviceGate } from './devices/device-gate.ts'
+import { createDeviceNode, DEVICE_NODES, type DeviceNode } from './devices/device-node.ts'
 import { Dispatcher, type EventObserver } from './dispatcher.ts'
 import { Driver } from './driver.ts'
-import type { Shutdown } from './ending/shutdown.ts'
-import { announceStop } from './ending/stop-announcement.ts'
+import { endAtExit } from './ending/process-exit.ts'
+import { Shutdown } from './ending/shutdown.ts'
+import { StopDeadlines } from './ending/stop-deadlines.ts'
+import { UnsentWarning } from './ending/unsent-warning.ts'
 import { ValueDelivery } from './ending/value-delivery.ts'
 import { repeat } from './lifecycle/periodic-loop.ts'
-import { SharedTick } from './lifecycle/shared-tick.ts'
-import { searchAtStart } from './lifecycle/start-search.ts'
-import { WorkContext } from './lifecycle/work-context.ts'
-import { ListQueries } from './lists/list-queries.ts'
-import { awaitStart, awaitSync } from './lists/sync-waits.ts'
-import { LogChannel } from './log/log-channel.ts'
+import type { Linger, Run } from './lifecycle/run.ts'
+import { LIST_OPENERS, ListQueries } from './lists/list-queries.ts'
+import { LOG_CHANNELS, LogChannel } from './log/log-channel.ts'
+import type { NodeCore } from './node-core.ts'
 import { LIMITS, type Settings } from './options/settings.ts'
-import type { NodeContext } from './parts/context.ts'
+import { NodeContext } from './parts/node-context.ts'
+import { NodeParts } from './parts/node-parts.ts'
 import { createSocketNode } from './parts/socket-node.ts'
 import type { PublicNode } from './public-node.ts'
-import { LibraryListeners } from './reporting/library-listeners.ts'
-import { Problems } from './reporting/problems.ts'
-import type { Membership } from './security/membership.ts'
+import { FAILURE_LOGS } from './reporting/log-failure.ts'
 import { Sender } from './sender.ts'
 import type { SiblingNode, SiblingNodes } from './siblings/sibling-nodes.ts'
-import { StateFolder } from './state/state-folder.ts'
-import { HeardEvents } from './status/heard-events.ts'
+import { checkAddresses } from './starting/address-changes.ts'
+import { searchAtStart } from './starting/start-search.ts'
+import { startRun } from './starting/startup.ts'
 import type { MetricSource } from './status/library-metrics.ts'
 import { StatusReporter } from './status/status-reporter.ts'
 import { StatusWatches } from './status/status-watches.ts'
-import { VolatileFolders } from './status/volatile-folders.ts'
+import { awaitStart, awaitSync } from './sync-waits.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
 import { warnOfLongQueue, warnOfOverflow } from './usage-warnings/long-queue.ts'
 import { UnreadValues } from './usage-warnings/unread-values.ts'
-import { UsageWarnings } from './usage-warnings/usage-warnings.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
 import { LIBRARY_PREFIX, VALUES_CHANNEL, Values } from './values/values.ts'
 
 /**
- * The internals of one node. Libraries and features reach them with internalsOf().
+ * The internals of one node. Libraries and features reach them through node-internals.ts.
  */
 export class NodeAssembly {
-  readonly host: Host
-  readonly hooks: SimulationHooks | undefined
-  readonly settings: Settings
-  readonly uuid: Uuid
-  /**
-   * The option `name`, or its default. Peers may see a different name if the device list renames
-   * the node.
-   */
-  readonly givenName: string
-  readonly harmony: Harmony
-  readonly driver: Driver
-  readonly shutdown: Shutdown
+  readonly core: NodeCore
   readonly congestion: Congestion
-  readonly sender: Sender
-  readonly events: Dispatcher
-  readonly listeners: LibraryListeners
-  readonly waiters: Waiters
-  readonly work: WorkContext
-
-  // Features beyond Zyre that each node has.
-  readonly membership: Membership
-  readonly rights: Rights
-  readonly credentials: Credentials
-  readonly problems: Problems
   readonly statusReporter: StatusReporter
-  readonly heardEvents: HeardEvents
-  readonly logExchange: LogChannel
-  readonly usageWarnings: UsageWarnings
-  readonly valueDelivery: ValueDelivery
   /** Undefined for a node without a state folder. */
   deliverEarlierRun: ((signal: AbortSignal) => Promise<void>) | undefined
+  /**
+   * Whether a stop lets running requests of peers finish. False for a sibling that stands for a
+   * browser tab or an MQTT device: it stops because that is gone, so no answer will come.
+   */
+  awaitsRequests = true
   readonly metricSources = new Set<MetricSource>()
 
-  // Features that depend on options.
-  /** The state folder. */
-  readonly identity: StateFolder | undefined
-  /**
-   * Undefined without a state folder, with `allowVolatile`, or if the disk cannot detect volatile
-   * folders.
-   */
-  readonly volatile: VolatileFolders | undefined
-  readonly device: DeviceNode | undefined
   /** Undefined with the option `want`, and once the program has read a value. */
   #unreadValues: UnreadValues | undefined
   /** The live values while only the start has opened them. */
@@ -117,14 +78,15 @@ export class NodeAssembly {
   channels: Channels | undefined
   values: Values | undefined
   watches: StatusWatches | undefined
-  describer: Describer | undefined
-  descriptions: PeerDescriptions | undefined
+  #valueDelivery: ValueDelivery | undefined
+  #describer: Describer | undefined
+  #descriptions: PeerDescriptions | undefined
   #lists: ListQueries | undefined
 
   readonly #lyre: PublicNode
-  readonly #tick: SharedTick
-  /** Tells a simulation that a promise may have been settled. */
-  readonly #notify: () => void
+  readonly #context: NodeContext
+  /** A field keeps this handler alive, because the host holds it only weakly. */
+  readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
 
   /**
    * @param lyre is still under construction: only its clock is usable.
@@ -136,118 +98,132 @@ export class NodeAssembly {
     host: Host,
     hooks: SimulationHooks | undefined,
   ) {
-    setInternals(lyre, this)
+    const context = new NodeContext(lyre, settings, host, hooks, () => this.openValues())
+    const { harmony, waiters, lifecycle, usageWarnings } = context
     this.#lyre = lyre
-    this.#notify = () => hooks?.handleWake()
-    this.#tick = new SharedTick(lyre.clock)
-    this.host = host
-    this.hooks = hooks
-    this.settings = settings
-    this.waiters = new Waiters(host.clock, this.#notify)
-    this.credentials = new Credentials(settings.log.readable)
-    this.problems = new Problems(() => host.clock.now(), this.credentials)
-    this.work = new WorkContext(host)
-    this.events = new Dispatcher(lyre, this)
-    this.listeners = new LibraryListeners({
-      added: (type) => type === 'value' && this.openValues(),
-      surface: (error) => host.surface(error),
-    })
-
-    this.usageWarnings = new UsageWarnings(lyre, !settings.isInternal, (error) =>
-      host.surface(error),
-    )
+    this.#context = context
     if (settings.want === undefined) {
-      this.#unreadValues = new UnreadValues(this.usageWarnings, captureSite(lyre.constructor))
+      this.#unreadValues = new UnreadValues(usageWarnings, captureSite(lyre.constructor))
     }
 
-    const drawUuid = (): Uuid => bytesToUuid(v4({ random: host.random(16) }, new Uint8Array(16)))
-    const drawn = drawUuid()
-    const { state: path, keepUuid, remember } = settings
-    if (path !== undefined) {
-      const fresh = { id: drawUuid(), uuid: drawn }
-      const isSealed = settings.networkKey !== undefined
-      this.identity = new StateFolder(host.storage, { path, remember, keepUuid, isSealed, fresh })
-    }
-    const { identity, problems } = this
-    const membership = membershipOf(host, settings, identity)
-    const { gate } = membership
-    const plainUuid = keepUuid ? (identity?.uuid ?? drawn) : drawn
-    const uuid = gate?.takeSalt(plainUuid) ?? plainUuid
-    const givenName = settings.name ?? uuid.slice(0, 6)
-    const harmony = new Harmony({ ...settings, uuid, name: givenName, identify: gate?.identify })
-    this.membership = membership
-    this.uuid = uuid
-    this.givenName = givenName
-    this.harmony = harmony
-
-    const name = gate?.ownName(givenName) ?? givenName
-    const tick = this.#tick
-    const context = { host, settings, uuid, name, identity, membership, harmony, problems, tick }
-    this.rights = new Rights(lyre, gate, this.#notify)
-    this.device = gate && this.#createDevice(gate)
-    this.volatile = identity && VolatileFolders.of(lyre, context)
-    this.heardEvents = new HeardEvents(
-      (uuid) => harmony.peer(uuid),
-      (event) => this.events.emit(event),
-    )
-    this.logExchange = this.#createLogExchange()
-    this.driver = this.#createDriver({
-      ...context,
-      deviceParts: this.device?.parts,
-      volatile: this.volatile,
-    })
-    this.shutdown = this.driver.shutdown
-    this.valueDelivery = new ValueDelivery(lyre, this)
-    if (!settings.isInternal) this.shutdown.join(this.valueDelivery)
-    this.congestion = new Congestion(harmony, host.clock, this.waiters)
-    this.sender = new Sender(lyre, this)
-    this.shutdown.join({ stop: () => this.sender.copies?.buffers.clear() })
-    this.shutdown.join({ stop: () => this.values?.handleStop() })
-    this.metricSources.add(this.driver.status.samples)
+    const parts = this.#createParts()
+    const driver = this.#createDriver(parts)
+    const events = new Dispatcher(lyre, context, driver, () => this.#observers)
+    this.congestion = new Congestion(harmony, host.clock, waiters)
+    const sender = new Sender(lyre, context, driver, this.congestion, () => this.openValues())
+    this.core = { ...context, parts, driver, events, sender }
     this.statusReporter = this.#createStatusReporter()
+
+    this.metricSources.add(parts.status.samples)
+    FAILURE_LOGS.set(lyre, (failure) => parts.log.handleThrown(failure))
+    LIST_OPENERS.set(lyre, () => this.openLists())
+    DESCRIPTION_OPENERS.set(lyre, () => this.#openDescriptions())
+    SOCKET_NODE_OPENERS.set(lyre, () => this.#openSocketNode())
+
+    lifecycle.onStop('deliver', (limits) => parts.log.deliver(limits))
+    lifecycle.onStop('deliver', (limits, report) => this.#valueDelivery?.deliver(limits, report))
+    lifecycle.onStop('exit', (exit) => this.#valueDelivery?.exit(exit))
+    lifecycle.onStop('end', () => {
+      this.values?.handleStop()
+      sender.copies?.buffers.clear()
+    })
+    host.watchEnd?.(this.#endHandler)
   }
 
-  /** The features that follow the events of the node, in the order in which they get each. */
-  get observers(): readonly (EventObserver | undefined)[] {
+  /** Joins the network, after earlier calls are done. */
+  start(signal: AbortSignal | undefined): Promise<void> {
+    const { core, deliverEarlierRun } = this
+    const search = (ending: AbortSignal): Promise<void> =>
+      searchAtStart(core, this.openLists(), () => this.#openValuesOnTrial(), ending)
+    return this.core.lifecycle.start((run) =>
+      startRun(core, run, { signal, deliverEarlierRun, search }),
+    )
+  }
+
+  /** Says goodbye and closes everything, after earlier calls are done. */
+  stop(linger: Linger): Promise<void> {
+    return this.core.lifecycle.stop(linger, (run, readers) => {
+      // Nothing announces the stop of a failed start early, so it has to stay brief.
+      const isPatient = !this.core.settings.isInternal && run.network !== undefined
+      return this.#createShutdown(run, linger, isPatient).stop(readers, this.awaitsRequests)
+    })
+  }
+
+  /** See `Shutdown.flush()`. */
+  flush(signal: AbortSignal): Promise<boolean> {
+    return this.#createShutdown(
+      this.core.lifecycle.current,
+      { lingerMs: undefined, signal },
+      true,
+    ).flush()
+  }
+
+  #createShutdown(run: Run, linger: Linger, isPatient: boolean): Shutdown {
+    const deadlines = new StopDeadlines(linger, isPatient, () => this.core.driver.now())
+    return new Shutdown(this.core, run, deadlines, this.#createUnsentWarning(run))
+  }
+
+  #createUnsentWarning(run: Run): UnsentWarning {
+    const hasKeptValue = (): boolean => this.#valueDelivery?.hasKeptValue() === true
+    return new UnsentWarning(run, this.core.usageWarnings, hasKeptValue)
+  }
+
+  /** The log also hears of the end of a node that does not run, so that it can save its records. */
+  #handleEnd(end: ProcessEnd): void {
+    this.core.parts.log.handleEnd(end)
+    if (this.core.lifecycle.state === 'stopped' || end.type !== 'exit') return
+    endAtExit(this.core, this.#createUnsentWarning(this.core.lifecycle.current), end)
+  }
+
+  get #observers(): (EventObserver | undefined)[] {
+    const { usageWarnings, sender, events } = this.core
     return [
-      this.heardEvents,
+      events.heardEvents,
       this.siblings,
-      this.hooks,
+      this.core.hooks,
       this.channels,
       this.values,
       this.statusReporter,
-      this.describer,
-      { handleEvent: (event) => warnOfOverflow(this, event) },
+      this.#describer,
+      { handleEvent: (event) => sender.hasProgramSent && warnOfOverflow(usageWarnings, event) },
       this.watches,
     ]
   }
 
   /** Like every(), but a round may come up to a tenth early, when the node is awake anyway. */
   everyTick(ms: number, round: () => unknown, name: string): Promise<void> {
-    return repeat(this.#lyre, ms, round, { name }, { timers: this.#tick })
+    return repeat(
+      this.#lyre,
+      ms,
+      round,
+      { name },
+      { timers: this.core.tick, run: this.core.lifecycle.latest },
+    )
   }
 
   sendQueuesOf(sender: string): SendQueues {
-    return createSendQueues(this, sender)
+    return createSendQueues(this.core.harmony, this.core.waiters, sender)
   }
 
   openChannels(): Channels {
     if (this.channels !== undefined) return this.channels
-    const { messageBytesMax, messageFramesMax } = this.settings.limits
+    const { messageBytesMax, messageFramesMax } = this.core.settings.limits
     // The prefix of a channel is one more frame of its messages.
     const limits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
     this.channels = new Channels({
-      uuid: this.uuid,
+      uuid: this.core.uuid,
       frames: (content) => framesOf(content, limits),
-      send: (uuid, group, frames, how) => this.sender.send(uuid, group, frames, how),
-      releaseEvents: (uuid) => this.events.held.releasePeer(uuid),
+      send: (uuid, group, frames, how) => this.core.sender.send(uuid, group, frames, how),
+      releaseEvents: (uuid) => this.core.events.held.releasePeer(uuid),
       sendQueuesOf: (sender) => this.sendQueuesOf(sender),
-      join: (group) => this.sender.joinAny(group),
-      leave: (group) => this.sender.leaveAny(group),
-      peer: (uuid) => this.harmony.peer(uuid),
-      members: (group) => this.harmony.peers(group),
-      surface: (error) => this.events.surface(error),
+      join: (group) => this.core.sender.joinAny(group),
+      leave: (group) => this.core.sender.leaveAny(group),
+      peer: (uuid) => this.core.harmony.peer(uuid),
+      members: (group) => this.core.harmony.peers(group),
+      surface: (error) => this.core.events.surface(error),
     })
+    this.core.events.channels = this.channels
+    this.core.sender.channels = this.channels
     return this.channels
   }
 
@@ -257,33 +233,42 @@ export class NodeAssembly {
    */
   openValues(): Values {
     this.#trialValues = undefined
-    this.values ??= new Values({
-      clock: this.host.clock,
-      messageBytesMax: this.settings.limits.messageBytesMax,
-      subscriptions: this.settings.want ?? [EVERY_KEY],
-      rights: this.rights,
+    if (this.values !== undefined) return this.values
+    this.values = new Values({
+      clock: this.core.host.clock,
+      messageBytesMax: this.core.settings.limits.messageBytesMax,
+      subscriptions: this.core.settings.want ?? [EVERY_KEY],
+      rights: this.core.rights,
       self: this.#lyre,
       channel: (name) => this.#lyre.channel(name),
       trackSend: (uuid) => {
-        if (!this.settings.isInternal) this.harmony.lastDeliveries.trackLastSend(uuid, 'value')
+        if (!this.core.settings.isInternal)
+          this.core.harmony.lastDeliveries.trackLastSend(uuid, 'value')
       },
-      join: (group) => this.sender.joinAny(group),
-      leave: (group) => this.sender.leaveAny(group),
-      peerGroups: () => this.harmony.peerGroups(),
-      members: (group) => this.harmony.peers(group),
-      peer: (uuid) => this.harmony.peer(uuid),
+      join: (group) => this.core.sender.joinAny(group),
+      leave: (group) => this.core.sender.leaveAny(group),
+      peerGroups: () => this.core.harmony.peerGroups(),
+      members: (group) => this.core.harmony.peers(group),
+      peer: (uuid) => this.core.harmony.peer(uuid),
       emit: (event) => {
-        this.hooks?.handleEvent(event)
+        this.core.hooks?.handleEvent(event)
         if (this.#unreadValues !== undefined && this.#trialValues === undefined)
           this.#countUnread(event.key)
-        this.events.emit(event)
+        this.core.events.emit(event)
       },
-      emitOwn: (change) => this.listeners.emit(OWN_CHANGE, change),
+      emitOwn: (change) => this.core.listeners.emit(OWN_CHANGE, change),
       warn: (warning) => this.#lyre.clock.defer(() => this.#lyre.emit('warning', warning)),
-      count: (reason) => this.harmony.count(reason),
+      count: (reason) => this.core.harmony.count(reason),
       beforeStop: (hook) => this.#lyre.beforeStop(hook),
       addMetrics: (source) => this.#lyre.addMetrics(source),
     })
+    if (!this.core.settings.isInternal)
+      this.#valueDelivery = new ValueDelivery(
+        this.#lyre,
+        this.core.harmony,
+        this.openChannels(),
+        this.values,
+      )
     return this.values
   }
 
@@ -292,24 +277,25 @@ export class NodeAssembly {
    * `messageBytesMax` does not, because it would drop each peer whose values are larger.
    */
   get wantsValuesUnasked(): boolean {
-    const { want, isInternal, limits } = this.settings
-    const hasRoom = limits.messageBytesMax >= LIMITS.messageBytesMax && this.sender.hasRoomForGroup
+    const { want, isInternal, limits } = this.core.settings
+    const hasRoom =
+      limits.messageBytesMax >= LIMITS.messageBytesMax && this.core.sender.hasRoomForGroup
     return want === undefined && !isInternal && hasRoom
   }
 
-  openValuesOnTrial(): () => void {
+  #openValuesOnTrial(): () => void {
     if (this.values !== this.#trialValues || !this.wantsValuesUnasked) return () => {}
     const values = this.openValues()
     this.#trialValues = values
     return () => {
-      if (this.#trialValues !== values || this.driver.phase !== 'started') return
+      if (this.#trialValues !== values || !this.core.lifecycle.current.isOnline) return
       values.close()
       // An unconfirmed farewell would count as a lost message if the node stopped right away.
-      for (const { uuid } of this.harmony.peers(groupOfChannel(VALUES_CHANNEL)))
-        this.harmony.lastDeliveries.trackLastSend(uuid, 'latest')
+      for (const { uuid } of this.core.harmony.peers(groupOfChannel(VALUES_CHANNEL)))
+        this.core.harmony.lastDeliveries.trackLastSend(uuid, 'latest')
       this.values = undefined
       this.#trialValues = undefined
-      this.events.held.dropValues()
+      this.core.events.held.dropValues()
     }
   }
 
@@ -321,14 +307,13 @@ export class NodeAssembly {
   }
 
   #countUnread(key: string): void {
-    if (this.events.followsValues) this.handleRead()
-    else if (!key.startsWith(LIBRARY_PREFIX)) this.#unreadValues?.add(this.host.clock.now())
+    if (this.core.events.followsValues) this.handleRead()
+    else if (!key.startsWith(LIBRARY_PREFIX)) this.#unreadValues?.add(this.core.host.clock.now())
   }
 
   openLists(): ListQueries {
-    const { clock } = this.host
-    const harmony = this.harmony
-    const driver = this.driver
+    const { clock } = this.core.host
+    const harmony = this.core.harmony
     this.#lists ??= new ListQueries({
       clock,
       isStarted: () => this.#lyre.state === 'started',
@@ -341,11 +326,12 @@ export class NodeAssembly {
       },
       sync: async ({ signal, timeoutMs = Number.POSITIVE_INFINITY, ...options }, site) => {
         const limits = { signal, timeoutMs: checkTimeout(timeoutMs), site }
-        if (driver.phase !== 'started') limits.timeoutMs = await awaitStart(this, limits)
-        return awaitSync({ clock, harmony, driver, waiters: this.waiters }, options, limits)
+        if (!this.core.lifecycle.current.isOnline)
+          limits.timeoutMs = await awaitStart(this.core, limits)
+        return awaitSync(this.core, options, limits)
       },
       setMember: (group, isMember) =>
-        isMember ? this.sender.joinAny(group) : this.sender.leaveAny(group),
+        isMember ? this.core.sender.joinAny(group) : this.core.sender.leaveAny(group),
       beforeStop: (hook) => this.#lyre.beforeStop(hook),
       warn: (warning) => this.#lyre.emit('warning', warning),
     })
@@ -356,47 +342,82 @@ export class NodeAssembly {
     this.watches ??= new StatusWatches({
       now: () => this.#lyre.clock.now(),
       peers: () => this.#lyre.peers(),
-      isLyre: (uuid) => this.harmony.isLyre(uuid),
+      isLyre: (uuid) => this.core.harmony.isLyre(uuid),
       wall: () => this.#lyre.clock.wall(),
       openChannel: (name) => this.#lyre.channel(name),
-      count: (reason) => this.harmony.count(reason),
-      surface: (error) => this.host.surface(error),
+      count: (reason) => this.core.harmony.count(reason),
+      surface: (error) => this.core.host.surface(error),
     })
     return this.watches
   }
 
-  openSocketNode(): SocketNode {
+  openDescriber(): Describer {
+    this.#describer ??= new Describer(
+      this.#lyre.clock,
+      this.core.harmony,
+      () => this.openChannels(),
+      this.sendQueuesOf(DESCRIPTIONS_CHANNEL),
+      this.core.settings.limits.messageBytesMax,
+    )
+    return this.#describer
+  }
+
+  #openDescriptions(): PeerDescriptions {
+    const channel = this.#lyre.channel(DESCRIPTIONS_CHANNEL)
+    this.#descriptions ??= new PeerDescriptions(channel, this.core.harmony, this.core.host, () => {
+      this.#descriptions = undefined
+    })
+    return this.#descriptions
+  }
+
+  #openSocketNode(): SocketNode {
     return createSocketNode(this.#lyre, {
-      membership: this.membership,
+      membership: this.core.membership,
       values: () => this.openValues(),
-      ownEndpoints: () => this.driver.ownEndpoints,
-      notify: this.#notify,
+      ownEndpoints: () => {
+        const { isOnline, network } = this.core.lifecycle.current
+        return isOnline ? network?.watcher.addressState.ownEndpoints : undefined
+      },
+      notify: this.#context.notify,
     })
   }
 
-  #createDriver(context: NodeContext): Driver {
-    const { hooks, waiters, events, logExchange } = this
-    return new Driver(context, {
-      hooks,
-      waiters,
-      logExchange,
-      clock: this.#lyre.clock,
-      emit: (event) => events.dispatch(event),
-      search: (signal) => searchAtStart(this, signal),
-      announceStop: () => announceStop(this),
-      hasKeptValue: () => this.valueDelivery.hasKeptValue(),
-      started: () => events.emit({ type: 'start' }),
-      checked: () => {
-        this.heardEvents.poll()
-        events.backlogs.poll()
-        this.sender.copies?.buffers.poll()
-        warnOfLongQueue(this)
+  #createParts(): NodeParts {
+    const { gate } = this.#context.membership
+    const device = gate && this.#createDevice(gate)
+    DEVICE_NODES.set(this.#lyre, device)
+    const exchange = this.#createLogExchange()
+    LOG_CHANNELS.set(this.#lyre, exchange)
+    return new NodeParts(this.#context, device?.parts ?? [], {
+      now: () => this.core.driver.now(),
+      run: () => this.core.driver.run(),
+      rearmTimer: () => this.core.driver.armParts(),
+      heardElsewhere: () => {
+        this.core.lifecycle.current.network?.watcher.checkSoon()
+        this.core.driver.armParts()
       },
-      usageWarnings: this.usageWarnings,
-      deliverEarlierRun: async (signal) => this.deliverEarlierRun?.(signal),
-      problemsChanged: (changes) => {
+      warn: (warning) => this.core.driver.warn(warning),
+      clock: this.#lyre.clock,
+      changed: (changes) => {
         this.statusReporter.handleChange()
-        for (const change of changes) events.emit(change)
+        for (const change of changes) this.core.events.emit(change)
+      },
+      exchange,
+      settle: () => this.core.waiters.settle(),
+      write: () => this.core.lifecycle.current.network?.mesh.flush(),
+    })
+  }
+
+  #createDriver(parts: NodeParts): Driver {
+    return new Driver(this.#context, parts, {
+      emit: (event) => this.core.events.dispatch(event),
+      checkAddresses: (now) => checkAddresses(this.core, now),
+      checked: () => {
+        this.core.events.heardEvents.poll()
+        this.core.events.backlogs.poll()
+        this.core.sender.copies?.buffers.poll()
+        if (this.core.sender.hasProgramSent)
+          warnOfLongQueue(this.core.usageWarnings, this.core.harmony.longQueue)
       },
     })
   }
@@ -405,9 +426,13 @@ export class NodeAssembly {
     const lyre = this.#lyre
     return new LogChannel({
       clock: lyre.clock,
-      messageBytesMax: this.settings.limits.messageBytesMax,
-      self: () => ({ uuid: this.uuid, endpoint: lyre.endpoint ?? '', headers: lyre.headers }),
-      random: (count) => this.host.random(count),
+      messageBytesMax: this.#context.settings.limits.messageBytesMax,
+      self: () => ({
+        uuid: this.#context.uuid,
+        endpoint: lyre.endpoint ?? '',
+        headers: lyre.headers,
+      }),
+      random: (count) => this.#context.host.random(count),
       channel: (how) => this.openChannels().open(LOG_CHANNEL, how),
       send: (to, message) => this.openChannels().answer(to, LOG_CHANNEL, message),
     })
@@ -416,14 +441,14 @@ export class NodeAssembly {
   #createStatusReporter(): StatusReporter {
     return new StatusReporter({
       clock: this.#lyre.clock,
-      messageBytesMax: this.settings.limits.messageBytesMax,
-      statusFor: (uuid) => this.driver.status.of(uuid),
-      isLyre: (uuid) => this.harmony.isLyre(uuid),
+      messageBytesMax: this.core.settings.limits.messageBytesMax,
+      statusFor: (uuid) => this.core.parts.status.of(uuid),
+      isLyre: (uuid) => this.core.harmony.isLyre(uuid),
       send: (uuid, message) => this.openChannels().answer(uuid, STATUS_CHANNEL, message),
       acknowledge: (peer, group) => {
-        const channel = channelOfAcknowledgement(this.uuid, this.problems.losses())
-        if (group !== groupOfChannel(channel) || !this.rights.mayOperate(peer)) return
-        this.problems.endLosses()
+        const channel = channelOfAcknowledgement(this.core.uuid, this.core.problems.losses())
+        if (group !== groupOfChannel(channel) || !this.core.rights.mayOperate(peer)) return
+        this.core.problems.endLosses()
       },
       queues: this.sendQueuesOf(STATUS_CHANNEL),
     })
@@ -431,18 +456,18 @@ export class NodeAssembly {
 
   #createDevice(gate: DeviceGate): DeviceNode {
     return createDeviceNode(this.#lyre, {
-      host: this.host,
+      host: this.#context.host,
       gate,
-      givenName: this.givenName,
-      harmony: this.harmony,
+      givenName: this.#context.givenName,
+      harmony: this.#context.harmony,
       openChannel: (channel) => this.openChannels().open(channel, { joins: false }),
       send: (to, channel, message) => this.openChannels().answer(to, channel, message),
       reconsider: () => {
-        this.harmony.reconsider(this.driver.now())
-        this.driver.run()
+        this.#context.harmony.reconsider(this.core.driver.now())
+        this.core.driver.run()
         this.values?.reconsider()
       },
-      notify: this.#notify,
+      notify: this.#context.notify,
     })
   }
 }

@@ -1,41 +1,90 @@
 // What libraries and commands reach inside of a node.
 
-import { requireInternals } from '../base/internals.ts'
-import type { Shutdown } from './ending/shutdown.ts'
+import { channelOfGroup } from '../../protocol/channels/channels.ts'
+import type { ValueChange } from '../../protocol/values/peer-values.ts'
+import { NodeRegistry } from '../base/node-registry.ts'
+import type { Describer } from './descriptions/describer.ts'
+import type { Lifecycle } from './lifecycle/lifecycle.ts'
 import type { WorkContext } from './lifecycle/work-context.ts'
+import type { NodeAssembly } from './node-assembly.ts'
 import type { Settings } from './options/settings.ts'
 import type { EventStream } from './reporting/event-stream.ts'
 import type { HeldEvents } from './reporting/held-events.ts'
 
 export type { EventStream }
 
+export const INTERNALS = new NodeRegistry<NodeAssembly>()
+
 export function heldEventsOf(lyre: object): HeldEvents {
-  return requireInternals(lyre).events.held
+  return INTERNALS.require(lyre).core.events.held
 }
 
 export function workContextOf(lyre: object): WorkContext {
-  return requireInternals(lyre).work
+  return INTERNALS.require(lyre).core.work
 }
 
 export function settingsOf(lyre: object): Settings {
-  return requireInternals(lyre).settings
+  return INTERNALS.require(lyre).core.settings
 }
 
 /** The events for another process, which slows its senders only once it is seen to read. */
 export function openForwardedStream(lyre: object): EventStream {
-  return requireInternals(lyre).events.openStream(undefined, undefined)
+  return INTERNALS.require(lyre).core.events.openStream(undefined, undefined)
 }
 
-export function shutdownOf(lyre: object): Shutdown {
-  return requireInternals(lyre).shutdown
+export function lifecycleOf(lyre: object): Lifecycle {
+  return INTERNALS.require(lyre).core.lifecycle
+}
+
+/** The running or next stop of this node follows a signal. */
+export function noteSignal(lyre: object): void {
+  lifecycleOf(lyre).noteSignal()
+}
+
+/** What the running stop of a node waits for, such as the names of peers. */
+export function awaitedBy(lyre: object): string[] {
+  return lifecycleOf(lyre).current.awaited?.() ?? []
+}
+
+/**
+ * Waits as a stop does, until the recipients have confirmed the program's messages.
+ * @returns false if some of them may be lost.
+ */
+export function flushMessages(lyre: object, signal: AbortSignal): Promise<boolean> {
+  return INTERNALS.require(lyre).flush(signal)
+}
+
+/** Undefined for an object that is no node, such as a mock. */
+export function describerOf(lyre: object): Describer | undefined {
+  return INTERNALS.get(lyre)?.openDescriber()
+}
+
+/** The names of the channels that some peer has open. The node hides their groups from programs. */
+export function peerChannelsOf(lyre: object): string[] {
+  const groups = INTERNALS.get(lyre)?.core.harmony.peerGroups() ?? []
+  return groups.flatMap((group) => channelOfGroup(group) ?? [])
+}
+
+/**
+ * Subscribes to values without the program seeing them, because a program may assume that each
+ * `value` event is for one of its own keys. The listener gets the present values, and each change.
+ * @returns a function that ends this.
+ * @throws UsageError if a limit is exceeded.
+ */
+export function wantUnseen(
+  lyre: object,
+  subscriptions: readonly string[],
+  listener: (change: ValueChange) => void,
+): () => void {
+  return INTERNALS.require(lyre).openValues().wantUnseen(subscriptions, listener)
 }
 
 /** Adds a text to the crash record that the node logs if the process exits without stop(). */
 export function setLastOutput(lyre: object, text: string): void {
-  requireInternals(lyre).driver.log.lastOutput = text
+  INTERNALS.require(lyre).core.parts.log.lastOutput = text
 }
 
 /** Whether the node would log a crash. */
 export function isLogging(lyre: object): boolean {
-  return requireInternals(lyre).driver.log.diagnostics().log.level !== 'off'
+  return INTERNALS.require(lyre).core.parts.log.diagnostics().log.level !== 'off'
 }

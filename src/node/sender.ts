@@ -9,19 +9,20 @@ import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { MessageCounts } from '../../protocol/peers/peer/queued-message.ts'
 import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { checkObject } from '../base/argument-checks.ts'
-import type { NodeAssembly } from '../base/internals.ts'
 import { type Content, framesOf } from '../base/message-content.ts'
 import { peerNamed } from '../base/peer-names.ts'
 import { refuseUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
-import type { SendOptions } from './channels/channels.ts'
+import type { Channels, SendOptions } from './channels/channels.ts'
+import type { Congestion } from './congestion.ts'
 import { ContentCopies } from './content-copies.ts'
 import type { Driver } from './driver.ts'
+import type { NodeContext } from './parts/node-context.ts'
 import type { PublicNode } from './public-node.ts'
 import { LATE_WORK } from './reporting/library-listeners.ts'
 import { warnOfDates } from './usage-warnings/dates.ts'
 import { warnOfWildcard } from './usage-warnings/group-wildcards.ts'
-import { isOfProgram, type ValueOptions } from './values/values.ts'
+import { isOfProgram, type ValueOptions, type Values } from './values/values.ts'
 
 const UUID_DIGITS = 32
 const OBJECT_IN_WHISPER = ': to send an object, use JSON.stringify()'
@@ -31,10 +32,14 @@ const OBJECT_IN_SHOUT = ': to send objects, use typedGroup() or JSON.stringify()
 export class Sender {
   /** Whether the program has sent a message, and not only its libraries. */
   hasProgramSent = false
+  /** Undefined until the first channel opens. */
+  channels: Channels | undefined
   /** Undefined with the option `zeroCopy`. */
   readonly copies: ContentCopies | undefined
   readonly #lyre: PublicNode
-  readonly #node: NodeAssembly
+  readonly #node: NodeContext
+  readonly #congestion: Congestion
+  readonly #openValues: () => Values
   readonly #harmony: Harmony
   readonly #driver: Driver
   readonly #messages: Readonly<MessageCounts>
@@ -43,11 +48,19 @@ export class Sender {
   /** How many bytes our group names take up in a HELLO. */
   #groupBytes = 0
 
-  constructor(lyre: PublicNode, node: NodeAssembly) {
+  constructor(
+    lyre: PublicNode,
+    node: NodeContext,
+    driver: Driver,
+    congestion: Congestion,
+    openValues: () => Values,
+  ) {
     this.#lyre = lyre
     this.#node = node
     this.#harmony = node.harmony
-    this.#driver = node.driver
+    this.#driver = driver
+    this.#congestion = congestion
+    this.#openValues = openValues
     this.#messages = node.harmony.liveMessages
     const { isInternal, zeroCopy, wire } = node.settings
     this.#hasProgram = !isInternal
@@ -62,14 +75,14 @@ export class Sender {
     if (name !== undefined) throw new UsageError(`${group} is a channel: use channel('${name}')`)
     warnOfWildcard(this.#node.usageWarnings, group)
     const isNew = this.joinAny(group)
-    if (isNew) this.#driver.log.handleGroup('join', group)
+    if (isNew) this.#driver.parts.log.handleGroup('join', group)
     return isNew
   }
 
   leave(group: string): boolean {
     checkGroup(group)
     const hasLeft = channelOfGroup(group) === undefined && this.leaveAny(group)
-    if (hasLeft) this.#driver.log.handleGroup('leave', group)
+    if (hasLeft) this.#driver.parts.log.handleGroup('leave', group)
     return hasLeft
   }
 
@@ -132,7 +145,7 @@ export class Sender {
     const harmony = this.#harmony
     if (harmony.peerCount(STOPPING_GROUP) > 0 && harmony.hasJoined(uuid, STOPPING_GROUP)) return 0
 
-    const wrapped = node.channels?.wrap(uuid, frames) ?? frames
+    const wrapped = this.channels?.wrap(uuid, frames) ?? frames
     const count = this.send(uuid, undefined, wrapped, {
       content,
       library: undefined,
@@ -180,7 +193,8 @@ export class Sender {
     frames: Frames,
     how: SendOptions,
   ): number {
-    const { congestion, hooks } = this.#node
+    const { hooks } = this.#node
+    const congestion = this.#congestion
     const harmony = this.#harmony
     const messages = this.#messages
     const { content, library } = how
@@ -225,13 +239,13 @@ export class Sender {
     if (typeof key === 'string' && isOfProgram(key)) this.#noteIfLate()
 
     const dates: Path[] | undefined = typeof value === 'object' ? [] : undefined
-    node.openValues().set(key, value, options, dates)
+    this.#openValues().set(key, value, options, dates)
     node.hooks?.handleAction({ type: 'value', key, value })
     if (dates?.length) warnOfDates(this.#lyre, `the value of ${key}`, dates)
   }
 
   #noteIfLate(): void {
-    if (this.#driver.phase !== 'started') this.#node.listeners.emit(LATE_WORK, undefined)
+    if (!this.#node.lifecycle.current.isOnline) this.#node.listeners.emit(LATE_WORK, undefined)
   }
 }
 

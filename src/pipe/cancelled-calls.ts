@@ -1,6 +1,7 @@
 // Delays the next call of a `oneAtATime` method while the program behind `lyre pipe` may still be
 // working on a cancelled call. The format is documented in docs/reference/pipe.md.
 
+import { createWarning } from '../base/warn.ts'
 import type { Lyre } from '../index.ts'
 
 /** The program gets this time to answer a cancelled call before a warning names it. */
@@ -112,7 +113,7 @@ export class CancelledCalls {
   #warn({ id, method }: CancelledCall, consequence: string): string {
     const problem = `the cancelled call ${id} of ${method.name} has no answer ${consequence}`
     const text = `${problem}. Send {"answer":${id}} when its work has ended`
-    this.#lyre.emit('warning', { type: 'warning', code: 'method-blocked', text, causes: [] })
+    this.#lyre.emit('warning', createWarning('method-blocked', text))
     return text
   }
 }

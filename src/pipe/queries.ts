@@ -1,6 +1,7 @@
 // The `lyre pipe` commands that query other nodes: peers, values and services. The format is
 // documented in docs/reference/pipe.md.
 
+import { createWarning } from '../base/warn.ts'
 import type { FindOptions, Lyre } from '../index.ts'
 import { serverToJson } from '../json-lines/calls.ts'
 import {
@@ -85,7 +86,7 @@ export class Queries {
     for (const [type, at] of this.#askedAt) {
       if (at === undefined || this.#lyre.clock.now() - at > POLL_MS) continue
       const text = `the reply to "${type}" has only the nodes that had answered by then: add "complete":true to wait for all`
-      this.#lyre.emit('warning', { type: 'warning', code: 'list-incomplete', text, causes: [] })
+      this.#lyre.emit('warning', createWarning('list-incomplete', text))
     }
   }
 

@@ -9,6 +9,7 @@ import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { Content } from '../../src/base/message-content.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
+import { createWarning } from '../../src/base/warn.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError } from '../../src/libraries/services/errors.ts'
 import { EventStream } from '../../src/node/reporting/event-stream.ts'
@@ -271,7 +272,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     const text =
       'a loop over events() reads too slowly, and has missed events. Move slow work out of the ' +
       'loop. If you no longer read the events, abort their signal'
-    const warning = { type: 'warning', code: 'events-missed', text, causes: [] } as const
+    const warning = createWarning('events-missed', text)
     setTimeout(() => {
       if (!this.emit('warning', warning)) console.warn(`lyre: ${text}`)
     })

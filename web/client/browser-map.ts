@@ -6,6 +6,7 @@ import { isBytes } from '../../protocol/base/plain-data.ts'
 import { type Subscription, subscription } from '../../src/base/closable.ts'
 import { SerialQueue } from '../../src/base/serial-queue.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
+import { createWarning } from '../../src/base/warn.ts'
 import { UsageError } from '../../src/errors.ts'
 import { Defaults } from '../../src/libraries/maps/defaults.ts'
 import { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
@@ -287,12 +288,7 @@ class TabMap implements BrowserMap {
 
   #warnInvalid(text: string): void {
     queueMicrotask(() => {
-      const isHeard = this.#lyre.emit('warning', {
-        type: 'warning',
-        code: 'map-invalid',
-        text,
-        causes: [],
-      })
+      const isHeard = this.#lyre.emit('warning', createWarning('map-invalid', text))
       if (!isHeard) console.warn(text)
     })
   }

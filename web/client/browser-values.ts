@@ -1,5 +1,6 @@
 // typedValues() in a tab.
 
+import { createWarning } from '../../src/base/warn.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { TypedValueEvent, TypedValues } from '../../src/node/additions/typed-values.ts'
 import {
@@ -96,7 +97,7 @@ function warnOnce(lyre: JoinedTab, validators: KeyValidators): InvalidHandler {
     reported.add(topicOf(found))
     // Later, because a framework may be rendering now.
     queueMicrotask(() => {
-      const warning = { type: 'warning', code: 'value-invalid', text, causes: [] } as const
+      const warning = createWarning('value-invalid', text)
       if (!lyre.emit('warning', warning)) console.warn(text)
     })
   }

@@ -8,7 +8,7 @@ import { eventToJson, identityOf, type JsonLine } from '../../../src/json-lines/
 import { LINE_BYTES_MAX } from '../../../src/json-lines/json-reader.ts'
 import { type BadBytes, readByteLines } from '../../../src/json-lines/line-reader.ts'
 import { MemoryLimit, STALL_MS } from '../../../src/json-lines/memory-limit.ts'
-import { type EventStream, shutdownOf } from '../../../src/node/node-internals.ts'
+import { type EventStream, flushMessages } from '../../../src/node/node-internals.ts'
 import type { ProgramOutput } from '../../../src/pipe/outgoing-calls.ts'
 import { PipeSession } from '../../../src/pipe/session.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
@@ -108,7 +108,7 @@ export class PipeConnection {
   async flush(): Promise<boolean> {
     const { signal } = this.#leaving
     await unlessAborted(this.#session.commandsDone(), signal)
-    return (await shutdownOf(this.#lyre).flush(signal)) && !signal.aborted
+    return (await flushMessages(this.#lyre, signal)) && !signal.aborted
   }
 
   /**
@@ -122,7 +122,7 @@ export class PipeConnection {
     if (!this.#replies.isFull) await stopped
 
     const { signal: leaving } = this.#leaving
-    const isLost = !(await shutdownOf(this.#lyre).flush(leaving)) && !leaving.aborted
+    const isLost = !(await flushMessages(this.#lyre, leaving)) && !leaving.aborted
     if (isLost) errors.write(`lyre: ${LOST}\n`)
 
     await this.#lyre.stop(leaving.aborted || isLost ? { lingerMs: LINGER_MS } : { signal })

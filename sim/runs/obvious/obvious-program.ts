@@ -116,7 +116,7 @@ export class ObviousProgram {
   }
 
   #note(content: Frames): void {
-    this.#around.ledger.handleMessage(this.#account, Number(text(content[0])))
+    this.#around.ledger.handleMessage(this.#account, Number(text(content.slice(0, 1))))
   }
 
   async #send({ count, bytes }: Burst, burstIndex: number): Promise<void> {

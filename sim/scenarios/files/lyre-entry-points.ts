@@ -2,11 +2,11 @@
 // simulated one, or fail the run. This is the only file of the simulator that imports the entry
 // points, so that programs and their nodes use the same copy of Lyre.
 
-import { awaitedBy, noteSignal } from '../../../src/base/signalled-stop.ts'
 import type { Disk } from '../../../src/host/host.ts'
 import { startAsProgram } from '../../../src/host/system/signal-handling.ts'
 import type * as Main from '../../../src/index.ts'
 import type * as Files from '../../../src/libraries/files/index.ts'
+import { awaitedBy, noteSignal } from '../../../src/node/node-internals.ts'
 import { withVariables } from '../../../src/node/options/environment-options.ts'
 import { readVariable } from '../../../src/node/options/flag-options.ts'
 import { listenerOf } from '../../../src/node/reporting/library-listeners.ts'

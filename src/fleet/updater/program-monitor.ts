@@ -2,8 +2,8 @@
 // so the updater does. It also restarts a program that exceeds a limit of the settings.
 
 import type { RunFacts } from '../../../protocol/updates/facts.ts'
-import { tickOf } from '../../base/tick-loops.ts'
 import type { Lyre } from '../../index.ts'
+import { INTERNALS } from '../../node/node-internals.ts'
 import type { Program } from '../../project/installed-settings.ts'
 import { ENABLED, unitOf, updatesUnitOf } from '../../project/machine-paths.ts'
 import { ownLocationIn } from '../common/output-tail.ts'
@@ -95,7 +95,7 @@ export function monitorPrograms(
     )
     for (const [key, end] of former) if (!endings.has(key)) end()
   }
-  void tickOf(lyre).everyTick(ROUND_MS, round, 'the monitor of the programs')
+  void INTERNALS.require(lyre).everyTick(ROUND_MS, round, 'the monitor of the programs')
 }
 
 /** A report that lasts for some time after its event. */

@@ -4,7 +4,7 @@
 
 import type { Message } from '@automerge/automerge-repo'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
-import { doubtOf, type Lyre } from '../kit.ts'
+import { createWarning, doubtOf, type Lyre } from '../kit.ts'
 
 /**
  * The minimum time that a repo searches for a document, so that a program that starts at the same
@@ -96,9 +96,7 @@ export function warnOfSilent(lyre: Lyre, synced: Synced | undefined): void {
   const doubt = synced && doubtOf(synced)
   if (doubt === undefined) return
   const text = `find() may call a document unavailable although a node has it, because ${doubt}: try again later`
-  lyre.clock.defer(() =>
-    lyre.emit('warning', { type: 'warning', code: 'list-incomplete', text, causes: [] }),
-  )
+  lyre.clock.defer(() => lyre.emit('warning', createWarning('list-incomplete', text)))
 }
 
 function dropHeld({ held }: Search, peerId: string): void {

@@ -129,11 +129,12 @@ export class DocumentChannel {
     })
     channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
-    const leave = lyre.joinStop({
-      flush: ({ signal, timeoutMs }, report) => this.#flush(signal, timeoutMs, report),
-      exit: ({ unsent }) => unsent.push(...this.#unsentAtExit()),
-    })
-    scope.own(leave)
+    scope.own(
+      lyre.onStop('flush', ({ signal, timeoutMs }, report) =>
+        this.#flush(signal, timeoutMs, report),
+      ),
+    )
+    scope.own(lyre.onStop('exit', ({ unsent }) => unsent.push(...this.#unsentAtExit())))
   }
 
   peers(): Uuid[] {

@@ -125,10 +125,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     scope.addMetrics(() => base.reports.samples(this.status()))
     base.reports.isPinned = () => base.store.isPinned
     base.reports.describeFull = () => this.#backlogWatch.describeFull()
-    scope.joinStop({
-      finishReading: () => this.#finishReading(),
-      exit: ({ usageWarnings: mistakes }) => mistakes.push(...this.#unfetched()),
-    })
+    scope.onStop('call', () => this.#finishReading())
+    scope.onStop('exit', ({ usageWarnings: mistakes }) => mistakes.push(...this.#unfetched()))
     // Ignore a failure here, because close() or the node's stop hook reports it.
     scope.own(() => this.#end().catch(() => {}))
   }

@@ -7,6 +7,7 @@ import { pairOf } from '../../../protocol/values/private-groups.ts'
 import {
   type Closable,
   closable,
+  createWarning,
   type Lyre,
   noteHandlerFailure,
   perNode,
@@ -117,7 +118,7 @@ export function watchOffers(
       const text = `${offer.name}: ${withoutOwnSecrets(reason)}`
       // If nobody listens for warnings, rethrow, so that the program ends as with any unhandled
       // error.
-      if (!lyre.emit('warning', { type: 'warning', code: 'offer-failed', text, causes: [] })) {
+      if (!lyre.emit('warning', createWarning('offer-failed', text))) {
         throw error
       }
     }

@@ -87,7 +87,7 @@ export class Host {
       for (const session of this.#asking.get(peer.uuid)) this.#wake(session)
     })
     // The node's stop waits for running calls, while its own worker still needs this host.
-    scope.joinStop({ finishRequests: () => void this.#endWaits() })
+    scope.onStop('requests', () => void this.#endWaits())
     scope.own(() => {
       this.#endWaits()
       this.journal.save()

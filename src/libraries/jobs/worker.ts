@@ -65,7 +65,8 @@ export class Worker {
     this.#partingTimer = scope.timer(() => this.#part())
 
     scope.own(directoryOf(scope.lyre).watch(() => this.#handleHosts()))
-    scope.joinStop({ finishRequests: () => this.#leave(), flush: () => this.#hurry() })
+    scope.onStop('requests', () => this.#leave())
+    scope.onStop('flush', () => this.#hurry())
     scope.own(() => {
       this.#hurry()
       this.#part()

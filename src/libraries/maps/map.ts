@@ -109,7 +109,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
       return this.#writes.idle()
     })
     scope.beforeStop(() => this.#writes.flush())
-    scope.joinStop({ exit: (exit) => this.#writes.handleExit(exit) })
+    scope.onStop('exit', (exit) => this.#writes.handleExit(exit))
   }
 
   /** Resolves when the map has caught up, or has found no other holder. */

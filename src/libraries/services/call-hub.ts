@@ -178,21 +178,19 @@ export class Hub {
 
   /** Lets running calls finish, and last calls leave, when the node stops. */
   #joinStop(scope: Scope): void {
-    scope.joinStop({
-      handleStopCall: () => this.#finishing.handleStopCall(this.runner.currentCall()),
-      finishRequests: () => {
-        const peers = this.#channel.peers().map(({ uuid }) => uuid)
-        return this.#finishing.wait(this.#callee.beginStop(peers))
-      },
-      hurryRequests: () => {
+    scope.onStop('call', () => this.#finishing.handleStopCall(this.runner.currentCall()))
+    scope.onStop('requests', (hurry) => {
+      hurry.addEventListener('abort', () => {
         for (const call of this.#finishing.running()) this.runner.hurry(call)
-      },
-      deliver: (limits, report) => {
-        for (const uuid of this.#finishing.takeCallers()) this.#queues.trackResult(uuid)
-        return this.lastCalls.deliver(limits, report)
-      },
-      exit: (exit) => this.lastCalls.exit(exit),
+      })
+      const peers = this.#channel.peers().map(({ uuid }) => uuid)
+      return this.#finishing.wait(this.#callee.beginStop(peers))
     })
+    scope.onStop('deliver', (limits, report) => {
+      for (const uuid of this.#finishing.takeCallers()) this.#queues.trackResult(uuid)
+      return this.lastCalls.deliver(limits, report)
+    })
+    scope.onStop('exit', (exit) => this.lastCalls.exit(exit))
     scope.on(this.lyre, 'stop', () => {
       this.#caller.handleStop()
       this.#callee.handleStop()

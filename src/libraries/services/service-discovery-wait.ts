@@ -7,7 +7,7 @@ import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { OutgoingCall } from '../../../protocol/services/caller.ts'
 import { CALLS_CHANNEL } from '../../../protocol/services/calls.ts'
-import { type Channel, type Lyre, listsOf, type Scope } from '../kit.ts'
+import { type Channel, createWarning, type Lyre, listsOf, type Scope } from '../kit.ts'
 
 const GROUP = groupOfChannel(CALLS_CHANNEL)
 /**
@@ -123,7 +123,7 @@ export class ServiceDiscoveryWait {
     if (this.#warned.has(service)) return
     this.#warned.set(service, true)
     const text = `all() may have missed servers of ${service}, because the search for nodes has not ended: raise timeoutMs, or check the gossip hubs`
-    this.#lyre.emit('warning', { type: 'warning', code: 'list-incomplete', text, causes: [] })
+    this.#lyre.emit('warning', createWarning('list-incomplete', text))
   }
 
   /**

@@ -1,11 +1,12 @@
 // Lets a library ask the peer machine for its turn on a busy link, and wait for it.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { NodeAssembly } from '../../base/internals.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import type { Waiters } from '../../base/waiters.ts'
 import type { SendQueues } from './slow-peers.ts'
 
 /** @param sender the name of the library's channel. */
-export function createSendQueues({ harmony, waiters }: NodeAssembly, sender: string): SendQueues {
+export function createSendQueues(harmony: Harmony, waiters: Waiters, sender: string): SendQueues {
   return {
     mustWait: (uuid) => harmony.mustWait(uuid, sender),
     isNearLimit: (uuid) => harmony.isNearLimit(uuid),

@@ -8,15 +8,12 @@ import {
   type DescriptionPart,
   encodeDescription,
 } from '../../../protocol/descriptions/descriptions.ts'
-import { internalsOf, type NodeAssembly } from '../../base/internals.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import { ResettableTimer } from '../../base/resettable-timer.ts'
-import { SlowPeers } from '../channels/slow-peers.ts'
+import type { Channels } from '../channels/channels.ts'
+import { type SendQueues, SlowPeers } from '../channels/slow-peers.ts'
 import type { LyreEvent } from '../reporting/events.ts'
-
-interface DescribedNode {
-  readonly clock: NodeClock
-}
 
 /** The shortest time between two updates. */
 const INTERVAL_MS = 250
@@ -25,17 +22,12 @@ const HEADER_BYTES = 64
 /** More than a description holds. A program may call typedValues() with ever new keys. */
 const SOURCES_MAX = 4_096
 
-/** Undefined for an object that is no node, such as a mock. */
-export function describerOf(lyre: DescribedNode): Describer | undefined {
-  const node = internalsOf(lyre)
-  if (node !== undefined) node.describer ??= new Describer(lyre, node)
-  return node?.describer
-}
-
 /** Knows the validators of one node, and converts them when the first peer asks. */
 export class Describer {
   readonly #clock: NodeClock
-  readonly #node: NodeAssembly
+  readonly #harmony: Harmony
+  readonly #openChannels: () => Channels
+  readonly #messageBytesMax: number
   readonly #sources = new Map<string, () => DescriptionPart>()
   /** Each asker, with the last message that it got. */
   readonly #askers = new Map<Uuid, Uint8Array | undefined>()
@@ -44,17 +36,23 @@ export class Describer {
   #message: Uint8Array | undefined
   #updatedAt = Number.NEGATIVE_INFINITY
 
-  constructor(lyre: DescribedNode, node: NodeAssembly) {
-    this.#clock = lyre.clock
-    this.#node = node
-    this.#slowPeers = new SlowPeers(node.sendQueuesOf(DESCRIPTIONS_CHANNEL), (uuid) =>
-      this.#send(uuid),
-    )
-    this.#timer = new ResettableTimer(lyre.clock, () => {
-      this.#updatedAt = lyre.clock.now()
+  constructor(
+    clock: NodeClock,
+    harmony: Harmony,
+    openChannels: () => Channels,
+    queues: SendQueues,
+    messageBytesMax: number,
+  ) {
+    this.#clock = clock
+    this.#harmony = harmony
+    this.#openChannels = openChannels
+    this.#messageBytesMax = messageBytesMax
+    this.#slowPeers = new SlowPeers(queues, (uuid) => this.#send(uuid))
+    this.#timer = new ResettableTimer(clock, () => {
+      this.#updatedAt = clock.now()
       for (const uuid of this.#askers.keys()) if (!this.#slowPeers.mustWait(uuid)) this.#send(uuid)
     })
-    for (const { uuid } of node.harmony.peers(groupOfChannel(DESCRIPTIONS_CHANNEL))) {
+    for (const { uuid } of harmony.peers(groupOfChannel(DESCRIPTIONS_CHANNEL))) {
       this.#addAsker(uuid)
     }
   }
@@ -96,7 +94,7 @@ export class Describer {
 
   /** Being in the group is not enough, because some Zyre programs join every group. */
   #addAsker(uuid: Uuid): void {
-    if (this.#node.harmony.isLyre(uuid)) this.#askers.set(uuid, undefined)
+    if (this.#harmony.isLyre(uuid)) this.#askers.set(uuid, undefined)
   }
 
   #handleChange(): void {
@@ -109,7 +107,7 @@ export class Describer {
   message(): Uint8Array {
     this.#message ??= encodeDescription(
       Array.from(this.#sources.values(), (source) => source()),
-      this.#node.settings.limits.messageBytesMax - HEADER_BYTES,
+      this.#messageBytesMax - HEADER_BYTES,
     )
     return this.#message
   }
@@ -120,6 +118,6 @@ export class Describer {
     const last = this.#askers.get(uuid)
     this.#askers.set(uuid, message)
     if (last !== undefined && isEqual(last, message)) return
-    this.#node.openChannels().answer(uuid, DESCRIPTIONS_CHANNEL, message)
+    this.#openChannels().answer(uuid, DESCRIPTIONS_CHANNEL, message)
   }
 }

@@ -3,17 +3,18 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import {
-  DESCRIPTIONS_CHANNEL,
-  type Description,
-} from '../../../protocol/descriptions/descriptions.ts'
+import type { Description } from '../../../protocol/descriptions/descriptions.ts'
 import { decodeDescription } from '../../../protocol/descriptions/reading.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { checkNode } from '../../base/argument-checks.ts'
 import { type Closable, closable } from '../../base/closable.ts'
-import { type NodeAssembly, requireInternals } from '../../base/internals.ts'
+import { NodeRegistry } from '../../base/node-registry.ts'
 import { UsageError } from '../../errors.ts'
+import type { Host } from '../../host/host.ts'
 import type { Channel, ChannelMessage } from '../channels/channel.ts'
+
+export const DESCRIPTION_OPENERS = new NodeRegistry<() => PeerDescriptions>()
 
 /** The result of watchDescriptions(). */
 export interface DescriptionWatch extends Closable {
@@ -34,20 +35,23 @@ export function watchDescriptions(
   if (typeof onChange !== 'function') {
     throw new UsageError('watchDescriptions() takes the node and a function')
   }
-  const node = requireInternals(lyre)
-  node.descriptions ??= new PeerDescriptions(node, lyre.channel(DESCRIPTIONS_CHANNEL))
-  return node.descriptions.watch(onChange)
+  return DESCRIPTION_OPENERS.require(lyre)().watch(onChange)
 }
 
 /** The descriptions that all watches of one node share. */
 export class PeerDescriptions {
-  readonly #node: NodeAssembly
+  readonly #harmony: Harmony
+  readonly #host: Host
+  readonly #handleClose: () => void
   readonly #channel: Channel
   readonly #known = new Map<Uuid, Description>()
   readonly #listeners = new Map<DescriptionWatch, (peer: Peer) => void>()
 
-  constructor(node: NodeAssembly, channel: Channel) {
-    this.#node = node
+  /** @param handleClose is called when the last watch has closed. */
+  constructor(channel: Channel, harmony: Harmony, host: Host, handleClose: () => void) {
+    this.#harmony = harmony
+    this.#host = host
+    this.#handleClose = handleClose
     this.#channel = channel
     channel.on('message', (message) => this.#read(message))
     channel.on('exit', ({ peer }) => {
@@ -58,7 +62,7 @@ export class PeerDescriptions {
   watch(onChange: (peer: Peer) => void): DescriptionWatch {
     const close = (): void => {
       if (!this.#listeners.delete(watch) || this.#listeners.size > 0) return
-      this.#node.descriptions = undefined
+      this.#handleClose()
       this.#channel.close()
     }
     const watch: DescriptionWatch = { ...closable(close), get: (uuid) => this.#known.get(uuid) }
@@ -72,7 +76,7 @@ export class PeerDescriptions {
       this.#notify(peer)
     } catch (error) {
       if (!(error instanceof WireError)) throw error
-      this.#node.harmony.count('description-refused')
+      this.#harmony.count('description-refused')
     }
   }
 
@@ -81,7 +85,7 @@ export class PeerDescriptions {
       try {
         listener(peer)
       } catch (error) {
-        this.#node.host.surface(error)
+        this.#host.surface(error)
       }
     }
   }

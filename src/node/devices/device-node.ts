@@ -1,7 +1,7 @@
 // The parts that a node has because its machine has a device key.
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { NodeRegistry } from '../../base/node-registry.ts'
 import type { NodePart } from '../lifecycle/node-part.ts'
 import type { PublicNode } from '../public-node.ts'
 import type { DeviceContext } from './context.ts'
@@ -23,9 +23,11 @@ export interface DeviceNode {
   notify(): void
 }
 
+export const DEVICE_NODES = new NodeRegistry<DeviceNode | undefined>()
+
 /** Undefined unless this is a node with a device key. */
 export function deviceNodeOf(lyre: PublicNode): DeviceNode | undefined {
-  return internalsOf(lyre)?.device
+  return DEVICE_NODES.get(lyre)
 }
 
 export function createDeviceNode(lyre: PublicNode, context: DeviceContext): DeviceNode {

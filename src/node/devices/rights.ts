@@ -13,7 +13,7 @@ import {
   SHORT_ID_DIGITS,
 } from '../../../protocol/devices/effective-rights.ts'
 import { KEY_ONLY, OWNER, type Right } from '../../../protocol/devices/rights.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { NodeRegistry } from '../../base/node-registry.ts'
 import { LOSS_MS } from '../reporting/problems.ts'
 import { type WarningNode, Warnings } from '../reporting/warnings.ts'
 import type { DeviceGate } from './device-gate.ts'
@@ -54,6 +54,8 @@ const QUIET_MS = 10_000
  */
 const LASTS_MS = { forbidden: 60_000, 'would-refuse': LOSS_MS }
 
+export const RIGHTS = new NodeRegistry<Rights>()
+
 /** The rights in the network of one node. */
 export class Rights {
   /** Whether the node has a device key. */
@@ -66,7 +68,7 @@ export class Rights {
 
   /** An object that is no node, such as a mock, has all rights. */
   static of(node: WarningNode): Rights {
-    return internalsOf(node)?.rights ?? new Rights(node, undefined, () => {})
+    return RIGHTS.get(node) ?? new Rights(node, undefined, () => {})
   }
 
   /** @param notify notifies a simulation that a promise may have been settled. */

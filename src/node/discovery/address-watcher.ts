@@ -12,6 +12,7 @@ import {
 } from '../../../protocol/base/endpoints.ts'
 import { isAlmostDue } from '../../../protocol/base/time.ts'
 import { prefixOf } from '../../../protocol/discovery/subnets.ts'
+import { createWarning } from '../../base/warn.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Host, NetworkInterface } from '../../host/host.ts'
 import type { InboxAddress, NodeAddresses } from '../lifecycle/node-addresses.ts'
@@ -158,7 +159,7 @@ export class AddressWatcher {
         } catch (error) {
           if (!isAbsent(error)) throw error
           const warnOf = (code: WarningEvent['code'], plan: string) =>
-            warn?.({ type: 'warning', code, text: `${error.message}; ${plan}`, causes: [] })
+            warn?.(createWarning(code, `${error.message}; ${plan}`))
           if (!this.#options.awaitInterface) {
             if (!isOffline(this.#interfaces, this.#options.interfaces))
               throw withAdviceToWait(error)

@@ -2,24 +2,10 @@
 // as the operating system accepts immediately, and lists the rest in one warning.
 // Spec: harmony.md 6.9.
 
-import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { ProcessEnd } from '../../host/host.ts'
-import type { Exit } from '../lifecycle/stop-participant.ts'
-import type { MeshApi } from '../transport/simulation-hooks.ts'
-import type { UsageWarnings } from '../usage-warnings/usage-warnings.ts'
-import type { Shutdown } from './shutdown.ts'
-import type { Linger } from './stop-deadlines.ts'
-
-/** What an exit needs of its node. */
-interface ExitingNode {
-  readonly harmony: Harmony
-  readonly shutdown: Shutdown
-  readonly usageWarnings: UsageWarnings
-  /** Undefined while the node still starts. */
-  readonly mesh: MeshApi | undefined
-  /** The calls of stop() that have not finished. */
-  readonly stops: ReadonlySet<Linger>
-}
+import type { Exit } from '../lifecycle/stop-tasks.ts'
+import type { NodeCore } from '../node-core.ts'
+import type { UnsentWarning } from './unsent-warning.ts'
 
 /**
  * Runs in Lyre's listener of `exit`, which comes before the program's own listeners. Those may
@@ -27,21 +13,29 @@ interface ExitingNode {
  * goodbye only after the code 0, because peers should not take a crash for an orderly stop.
  */
 export function endAtExit(
-  node: ExitingNode,
+  node: NodeCore,
+  warning: UnsentWarning,
   { code, print, afterHandlers = (step) => step(code) }: ProcessEnd & { readonly type: 'exit' },
 ): void {
+  node.driver.writesAtOnce = true
   node.usageWarnings.printAtExit = print
-  sendLastMessages(node, code)
+  sendLastMessages(node, warning, code)
 
   afterHandlers((finalCode) => {
-    const exit = sendLastMessages(node, finalCode)
+    const exit = sendLastMessages(node, warning, finalCode)
     if (finalCode !== 0) return
     node.harmony.lastDeliveries.sayGoodbye(exit.callees)
     exit.write()
   })
 }
 
-function sendLastMessages({ harmony, shutdown, mesh, stops }: ExitingNode, code: number): Exit {
+function sendLastMessages(
+  { harmony, lifecycle }: NodeCore,
+  warning: UnsentWarning,
+  code: number,
+): Exit {
+  const run = lifecycle.current
+  const mesh = run.network?.mesh
   const exit: Exit = {
     unsent: [],
     usageWarnings: [],
@@ -52,9 +46,10 @@ function sendLastMessages({ harmony, shutdown, mesh, stops }: ExitingNode, code:
   harmony.lastDeliveries.sendWaitingShouts()
   // Write first, because a handler of a warning may end the process at once.
   exit.write()
-  shutdown.exit(exit)
+  for (const task of run.tasksOf('exit')) task(exit)
+  exit.unsent.push(...warning.describe(harmony.lastDeliveries.listUnsent(exit.isFlushed)))
 
-  const isHurried = [...stops].some(({ lingerMs, signal }) => lingerMs === 0 || signal?.aborted)
-  shutdown.unsentWarning.handleExit({ ...exit, code, isHurried })
+  const isHurried = run.linger?.lingerMs === 0 || run.linger?.signal?.aborted === true
+  warning.handleExit({ ...exit, code, isHurried })
   return exit
 }

@@ -3,13 +3,8 @@
 // `lingerMs` of the program replaces all three.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { DeliveryLimits } from '../lifecycle/stop-participant.ts'
-
-/** The options of stop(). An aborted `signal` ends all waits at once. */
-export interface Linger {
-  readonly lingerMs: number | undefined
-  readonly signal: AbortSignal | undefined
-}
+import type { Linger } from '../lifecycle/run.ts'
+import type { DeliveryLimits } from '../lifecycle/stop-tasks.ts'
 
 /** The time for the brief steps of a stop. */
 export const BRIEF_MS = 1_000
@@ -34,11 +29,11 @@ export class StopDeadlines {
   #briefMs: number
   #beganAt: number
 
-  /** @param hasProgram false for Lyre's own nodes. */
-  constructor({ lingerMs, signal }: Linger, hasProgram: boolean, now: () => number) {
+  /** @param mayBePatient false for Lyre's own nodes. */
+  constructor({ lingerMs, signal }: Linger, mayBePatient: boolean, now: () => number) {
     this.signal = signal
     this.#now = now
-    this.isPatient = hasProgram && lingerMs === undefined
+    this.isPatient = mayBePatient && lingerMs === undefined
     this.#readersMs = lingerMs === undefined ? HANDLERS_MS : lingerMs - BRIEF_MS
     this.#briefMs = lingerMs ?? BRIEF_MS
     this.#beganAt = now()

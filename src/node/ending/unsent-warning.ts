@@ -1,13 +1,14 @@
 // Knows why a node ends, and so which unsent work is a loss. It words the warning `work-unsent`
-// for them: participants only say what is left.
+// for them: tasks only say what is left.
 
 import type { Owed } from '../../../protocol/peers/last-deliveries.ts'
 import { isSignalCode } from '../../base/signalled-stop.ts'
 import { listNames } from '../../base/wording.ts'
-import type { EndWarning, Unsent } from '../lifecycle/stop-participant.ts'
+import type { Run } from '../lifecycle/run.ts'
+import type { EndWarning, Unsent } from '../lifecycle/stop-tasks.ts'
 import type { UsageWarnings } from '../usage-warnings/usage-warnings.ts'
 
-/** What the participants of an exit have reported. */
+/** What the tasks of an exit have reported. */
 export interface ExitReport {
   readonly code: number
   readonly unsent: readonly Unsent[]
@@ -17,21 +18,20 @@ export interface ExitReport {
 }
 
 export class UnsentWarning {
-  /**
-   * Whether a signal of the operating system, such as SIGINT, has asked for the end of this run.
-   */
-  isSignalled = false
+  readonly #run: Run
   readonly #usageWarnings: UsageWarnings
   readonly #hasKeptValue: () => boolean
 
-  constructor(usageWarnings: UsageWarnings, hasKeptValue: () => boolean) {
+  /** @param hasKeptValue whether the program has a value that peers keep after the node is gone. */
+  constructor(run: Run, usageWarnings: UsageWarnings, hasKeptValue: () => boolean) {
+    this.#run = run
     this.#usageWarnings = usageWarnings
     this.#hasKeptValue = hasKeptValue
   }
 
-  /** One participant of a stop has given up on this work. */
+  /** One task of a stop has given up on this work. */
   handleStop(unsent: readonly Unsent[]): void {
-    const losses = lossesOf(unsent, this.isSignalled)
+    const losses = lossesOf(unsent, this.#run.isSignalled)
     if (losses.length === 0) return
     const text = losses.every(({ isAlone }) => isAlone)
       ? `the node stops before it has met any peer, so ${listWork(losses)} reached nobody: await lyre.waitForPeers(1) first`
@@ -60,7 +60,7 @@ export class UnsentWarning {
   }
 
   handleExit({ code, unsent, usageWarnings, isHurried }: ExitReport): void {
-    const isSignalled = this.isSignalled || isSignalCode(code)
+    const isSignalled = this.#run.isSignalled || isSignalCode(code)
     for (const warning of isSignalled ? [] : usageWarnings) {
       this.#usageWarnings.warn(warning.code, warning.advice, warning.site)
     }

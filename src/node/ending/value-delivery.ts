@@ -3,28 +3,28 @@
 // Values that were sent are tracked sends, and shutdown.ts waits for those.
 
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { OwnValueRecord } from '../../../protocol/values/own-values.ts'
-import type { NodeAssembly } from '../../base/internals.ts'
-import type {
-  DeliveryLimits,
-  Exit,
-  ReportUnsent,
-  StopParticipant,
-  Unsent,
-} from '../lifecycle/stop-participant.ts'
-import { isOfProgram, VALUES_CHANNEL } from '../values/values.ts'
-import { type DeliveringNode, meetChannel } from './young-node-delivery.ts'
+import type { Channels } from '../channels/channels.ts'
+import type { DeliveryLimits, Exit, ReportUnsent, Unsent } from '../lifecycle/stop-tasks.ts'
+import type { PublicNode } from '../public-node.ts'
+import { isOfProgram, VALUES_CHANNEL, type Values } from '../values/values.ts'
+import { meetChannel } from './young-node-delivery.ts'
 
 const GROUP = groupOfChannel(VALUES_CHANNEL)
 
-export class ValueDelivery implements StopParticipant {
-  readonly #lyre: DeliveringNode
-  readonly #node: NodeAssembly
+export class ValueDelivery {
+  readonly #lyre: PublicNode
+  readonly #harmony: Harmony
+  readonly #channels: Channels
+  readonly #values: Values
 
-  constructor(lyre: DeliveringNode, node: NodeAssembly) {
+  constructor(lyre: PublicNode, harmony: Harmony, channels: Channels, values: Values) {
     this.#lyre = lyre
-    this.#node = node
+    this.#harmony = harmony
+    this.#channels = channels
+    this.#values = values
   }
 
   /** Whether the program has a value that peers keep after the node is gone. */
@@ -33,14 +33,13 @@ export class ValueDelivery implements StopParticipant {
   }
 
   deliver(limits: DeliveryLimits, report: ReportUnsent): Promise<void> | undefined {
-    const { harmony, channels } = this.#node
     if (this.#ownValues().length === 0) return undefined
 
     // A node that has just started does not know its peers yet. And a peer that has just entered
     // needs a moment to open the channel of values.
     if (
-      harmony.isSearchingFor(GROUP, this.#lyre.clock.now()) ||
-      channels?.awaitsOpening(VALUES_CHANNEL)
+      this.#harmony.isSearchingFor(GROUP, this.#lyre.clock.now()) ||
+      this.#channels.awaitsOpening(VALUES_CHANNEL)
     ) {
       const meeting = meetChannel(this.#lyre, VALUES_CHANNEL, limits)
       return meeting.then((met) => met && report(this.#undelivered(met)))
@@ -50,10 +49,10 @@ export class ValueDelivery implements StopParticipant {
   }
 
   exit({ unsent, write }: Exit): void {
-    const { harmony, values } = this.#node
-    values?.sendLast()
+    const harmony = this.#harmony
+    const values = this.#values
+    values.sendLast()
     write()
-    if (values === undefined) return
 
     const isEarly = !values.hasMetPeer && harmony.isSearchingFor(GROUP, this.#lyre.clock.now())
     const members = harmony.peers(GROUP)
@@ -64,12 +63,12 @@ export class ValueDelivery implements StopParticipant {
   }
 
   #ownValues(): OwnValueRecord[] {
-    return this.#node.values?.outgoing.list().filter(({ key }) => isOfProgram(key)) ?? []
+    return this.#values.outgoing.list().filter(({ key }) => isOfProgram(key))
   }
 
   /** A value with `keepMs` should outlive its node, which it cannot if no peer ever came. */
   #isKeptByNobody({ keepMs }: OwnValueRecord): boolean {
-    return keepMs > 0 && !this.#node.harmony.hasMetPeer
+    return keepMs > 0 && !this.#harmony.hasMetPeer
   }
 
   /**
@@ -78,9 +77,8 @@ export class ValueDelivery implements StopParticipant {
    */
   #undelivered(synced: Synced): Unsent[] {
     const { isComplete, missing } = synced
-    const { harmony, values } = this.#node
-    if (values === undefined) return []
-
+    const harmony = this.#harmony
+    const values = this.#values
     const { outgoing } = values
     const unconfirmed = harmony.lastDeliveries.listUnconfirmed()
     // The subscriptions of a node that never entered are unknown, and it may want nothing. So it
@@ -99,7 +97,7 @@ export class ValueDelivery implements StopParticipant {
   }
 
   #describe({ key, keepMs }: OwnValueRecord, peers: readonly string[] = []): Unsent {
-    const endsWithNode = keepMs === 0 || !this.#node.harmony.hasMetPeer
+    const endsWithNode = keepMs === 0 || !this.#harmony.hasMetPeer
     return { what: 'the value of', key, peers, endsWithNode }
   }
 }

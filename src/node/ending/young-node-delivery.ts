@@ -3,14 +3,9 @@
 
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
-import type { DeliveryLimits } from '../lifecycle/stop-participant.ts'
+import type { DeliveryLimits } from '../lifecycle/stop-tasks.ts'
 import { listsOf } from '../lists/list-queries.ts'
-
-/** What a delivery needs of its node. */
-export interface DeliveringNode {
-  readonly name: string
-  readonly clock: { now(): number }
-}
+import type { PublicNode } from '../public-node.ts'
 
 /**
  * Waits until the node has met the peers of a channel, and then until they have read what it has
@@ -18,7 +13,7 @@ export interface DeliveringNode {
  * @returns undefined if the caller of stop() waits no longer.
  */
 export async function meetChannel(
-  lyre: DeliveringNode,
+  lyre: PublicNode,
   channel: string,
   { signal, timeoutMs }: DeliveryLimits,
 ): Promise<Synced | undefined> {

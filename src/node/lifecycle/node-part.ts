@@ -1,5 +1,5 @@
 // The interface of everything in a node that is not on the path of messages: discovery, logs,
-// metrics, the state folder. node-parts.ts lists the parts, and driver.ts calls them. To add a
+// metrics, the state folder. node-parts.ts lists the parts, and the node calls them. To add a
 // feature, implement this interface in a new file and add it to that list.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -8,7 +8,6 @@ import type { ConnectionId } from '../../../protocol/peers/peer/connection-state
 import type { Headers } from '../../../protocol/zre/zre.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { NodeAddresses } from './node-addresses.ts'
-import type { StopParticipant } from './stop-participant.ts'
 
 /** An event about a peer, except its messages. */
 export type PeerChange = Exclude<PeerEvent, { readonly type: 'whisper' | 'shout' }>
@@ -44,17 +43,21 @@ export interface Delay {
  * optional.
  * @typeParam Fields the type of diagnostics(). node-parts.ts checks that it fits.
  */
-export interface NodePart<Fields = object> extends StopParticipant {
+export interface NodePart<Fields = object> {
   /** Headers for the HELLO of this node, beside those of the application. */
   readonly headers?: Headers
 
-  // The steps of a start, in order. These and the stop steps must also work after a start that
+  // The steps of a start and of a stop, in order. Those of a stop also follow a start that has
   // failed halfway.
 
   /** The node starts, but has no address yet. If this throws or rejects, the start fails. */
   prepare?(): void | Promise<void>
   /** The node has its addresses and listens there. The start waits for the promise. */
   start?(at: NodeAddresses): void | Promise<void>
+  /** The node is about to say goodbye. Connections to peers still work. */
+  leave?(): void | Promise<void>
+  /** The connections to peers are closed. The last part stops first. */
+  stop?(lingerMs: number): void | Promise<void>
   /** The start failed. All parts have stopped. */
   handleFailure?(error: unknown): void
 

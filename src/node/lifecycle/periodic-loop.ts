@@ -10,14 +10,14 @@ import { watchedTimers } from '../../base/timer-observer.ts'
 import { noteDone } from '../../base/work-observer.ts'
 import { UsageError } from '../../errors.ts'
 import { type WarningNode, Warnings } from '../reporting/warnings.ts'
-import { joinStopOfRun, type RunningNode } from './run-participant.ts'
+import type { Run } from './run.ts'
 import type { WorkContext } from './work-context.ts'
 
 /** One round of every(). `signal` is aborted when the loop ends. */
 export type Round = (context: { readonly signal: AbortSignal }) => unknown
 
 /** What the loop needs of its node. */
-type LoopNode = RunningNode & WarningNode & { readonly clock: NodeClock }
+type LoopNode = WarningNode & { readonly clock: NodeClock }
 
 type Timers = Pick<NodeClock, 'schedule'>
 
@@ -31,6 +31,8 @@ interface Loop {
 }
 
 interface Surroundings extends Partial<Pick<Loop, 'timers' | 'onError'>> {
+  /** The loop ends with this run. */
+  readonly run: Run
   /** Only for the loops of the program. */
   readonly work?: WorkContext
 }
@@ -53,7 +55,7 @@ export function repeat(
   ms: number,
   round: Round,
   options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined },
-  { timers = node.clock, onError, work }: Surroundings = {},
+  { timers = node.clock, onError, run, work }: Surroundings,
 ): Promise<void> {
   const { signal, name = `every(${ms})` } = options ?? {}
   checkType('name', name, 'string')
@@ -87,36 +89,41 @@ export function repeat(
     }
   }
 
-  const leave = joinStopOfRun(node, {
-    handleStopCall() {
+  const endRounds = (): Promise<void> | undefined => {
+    end()
+    const current = awaitedRound
+    return (
+      current &&
+      new Promise((resolve) => {
+        current.release = resolve
+      })
+    )
+  }
+  unlistens.push(
+    run.onStop('call', () => {
       if (work?.current?.round === awaitedRound) releaseStop()
-    },
-    endLoop() {
-      end()
-      const current = awaitedRound
-      return (
-        current &&
-        new Promise((resolve) => {
-          current.release = resolve
-        })
-      )
-    },
-    end,
-  })
+    }),
+    run.onStop('rounds', endRounds),
+    run.onStop('end', end),
+  )
 
   const loop = { ms, subject: name, timers, onError }
   const loops = loopsOfNodes.get(node) ?? new Set()
   loopsOfNodes.set(node, loops.add(loop))
-  const running: Promise<void> = run(node, loop, watched, ending.signal).finally(() => {
+  const running: Promise<void> = runRounds(node, loop, watched, ending.signal).finally(() => {
     loops.delete(loop)
     for (const unlisten of unlistens) unlisten()
-    leave()
   })
   owner?.adopt(running)
   return running
 }
 
-async function run(node: LoopNode, loop: Loop, round: Round, signal: AbortSignal): Promise<void> {
+async function runRounds(
+  node: LoopNode,
+  loop: Loop,
+  round: Round,
+  signal: AbortSignal,
+): Promise<void> {
   const { clock } = node
   const { ms, subject, timers } = loop
   const rounds = { schedule: watchedTimers((delayMs, next) => timers.schedule(delayMs, next), ms) }

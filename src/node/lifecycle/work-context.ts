@@ -49,7 +49,8 @@ export class WorkContext {
   }
 
   outside(act: () => void): void {
-    this.#store?.run(undefined, act)
+    if (this.current === undefined) act()
+    else this.#store?.run(undefined, act)
   }
 
   #run<Result>(work: Work, act: () => Result): Result {

@@ -6,8 +6,9 @@ import { groupOfChannel, idleGroupOf } from '../../../protocol/channels/channels
 import type { Synced, SyncOptions } from '../../../protocol/peers/sync/member-sync.ts'
 import { checkObject } from '../../base/argument-checks.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
-import { requireInternals } from '../../base/internals.ts'
+import { NodeRegistry } from '../../base/node-registry.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
+import { createWarning } from '../../base/warn.ts'
 import type { Clock } from '../../host/host.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 
@@ -67,9 +68,11 @@ export interface ListsNode {
  */
 const POLL_MS = 5_000
 
+export const LIST_OPENERS = new NodeRegistry<() => ListQueries>()
+
 /** The lists of a node, for libraries. */
 export function listsOf(node: { readonly clock: object }): ListQueries {
-  return requireInternals(node).openLists()
+  return LIST_OPENERS.require(node)()
 }
 
 /** The lists of one node. */
@@ -176,5 +179,5 @@ export class ListQueries {
 function warningOf({ snapshotName, findName }: List<unknown>, count: number): WarningEvent {
   const items = count === 1 ? '1 item' : `${count} items`
   const text = `${snapshotName} returned ${items} before all nodes had answered: await ${findName} for the complete list`
-  return { type: 'warning', code: 'list-incomplete', text, causes: [] }
+  return createWarning('list-incomplete', text)
 }

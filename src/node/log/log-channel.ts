@@ -16,8 +16,8 @@ import {
 import type { LoggingPeer } from '../../../protocol/log/log-collector.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
-import { internalsOf } from '../../base/internals.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
+import { NodeRegistry } from '../../base/node-registry.ts'
 import type { Channel } from '../channels/channel.ts'
 
 type Sender = Pick<Peer, 'uuid' | 'endpoint' | 'headers'>
@@ -62,6 +62,8 @@ export interface Reading {
 
 const NO_SUBSCRIPTION = { level: 0, keeps: false }
 
+export const LOG_CHANNELS = new NodeRegistry<LogChannel>()
+
 /** Routes subscriptions and batches between the channel, the node's log and its collectors. */
 export class LogChannel {
   readonly #node: ExchangeNode
@@ -74,7 +76,7 @@ export class LogChannel {
 
   /** Undefined unless `node` is a node. */
   static of(node: object): LogChannel | undefined {
-    return internalsOf(node)?.logExchange
+    return LOG_CHANNELS.get(node)
   }
 
   constructor(node: ExchangeNode) {

@@ -2,6 +2,7 @@
 // lost.
 // Spec: log.md 8.
 
+import { createWarning } from '../../base/warn.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { LogOutputs } from './log-outputs.ts'
 import type { Recorder } from './recorder.ts'
@@ -51,7 +52,7 @@ export class LogSaver {
       : this.#unsent?.lacksCollector
         ? `${UNSENT}: run lyre log --save, or ${KEEP}`
         : `${UNSENT} in time: ${KEEP}, or await stop() with a longer lingerMs`
-    this.#warn({ type: 'warning', code: 'log-unsent', text, causes: [] })
+    this.#warn(createWarning('log-unsent', text))
     // The warning is a record too, which must not leave a timer behind.
     this.#outlets.save()
   }

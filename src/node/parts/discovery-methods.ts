@@ -10,6 +10,7 @@ import type { SeedOutcome } from '../../../protocol/peers/effects.ts'
 import { handshakeMs } from '../../../protocol/peers/peer/liveness.ts'
 import type { Source } from '../../../protocol/peers/peer/peer-record.ts'
 import type { SyncContacts } from '../../../protocol/peers/sync/member-sync.ts'
+import { createWarning } from '../../base/warn.ts'
 import type { BeaconDiagnostics } from '../discovery/beacon-diagnostics.ts'
 import { BeaconDiscovery } from '../discovery/beacon-discovery.ts'
 import type { Discovery, DiscoveryHandlers } from '../discovery/discovery.ts'
@@ -22,7 +23,7 @@ import type { AddressChange, NodePart, PartHandlers, PeerChange } from '../lifec
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import { Warnings } from '../reporting/warnings.ts'
 import type { OutsiderKind } from '../security/membership.ts'
-import type { NodeContext } from './context.ts'
+import type { NodeContext } from './node-context.ts'
 
 /** The callbacks of discovery. */
 export interface DiscoveriesHandlers extends PartHandlers {
@@ -224,8 +225,7 @@ export class DiscoveryMethods implements NodePart<DiscoveriesDiagnostics> {
       beacon: (inboxPort) => beacon.encode(inboxPort),
       receive: (bytes, from) => beacon.receive(bytes, from),
       peerCount: () => harmony.peerCount(),
-      refused: (text) =>
-        this.#handlers.warn({ type: 'warning', code: 'scan-refused', text, causes: [] }),
+      refused: (text) => this.#handlers.warn(createWarning('scan-refused', text)),
     })
   }
 

@@ -2,9 +2,11 @@
 
 import { LOG_HEADER } from '../../../protocol/log/log.ts'
 import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
+import type { Headers } from '../../../protocol/zre/zre.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import type { Host } from '../../host/host.ts'
 import type { NodePart } from '../lifecycle/node-part.ts'
+import type { Run } from '../lifecycle/run.ts'
 import { EventLogger, type EventLoggerHandlers } from '../log/event-logger.ts'
 import { TraceRateLimit } from '../log/trace-rate-limit.ts'
 import { CloneWarning } from '../status/clone-warning.ts'
@@ -19,14 +21,13 @@ import { MissingPeers } from '../status/missing-peers.ts'
 import { NoPeersWarning } from '../status/no-peers-warning.ts'
 import { Status, type StatusHandlers } from '../status/status.ts'
 import { WireReporter } from '../status/wire-reporter.ts'
-import type { NodeContext } from './context.ts'
 import { type DiscoveriesHandlers, DiscoveryMethods } from './discovery-methods.ts'
+import type { NodeContext } from './node-context.ts'
 
 /** The callbacks from the parts to the driver. */
 export interface NodePartsHandlers
   extends Omit<DiscoveriesHandlers, 'outsider'>,
     Pick<EventLoggerHandlers, 'exchange' | 'settle' | 'write'> {
-  readonly diagnostics: () => Diagnostics
   readonly clock: NodeClock
   readonly changed: StatusHandlers['changed']
 }
@@ -38,7 +39,7 @@ type PartFields = Pick<
 >
 
 /**
- * All parts that the settings of a node ask for. driver.ts calls them through `list`, and a few
+ * All parts that the settings of a node ask for. The node calls them through `list`, and a few
  * also by name.
  */
 export class NodeParts {
@@ -49,8 +50,14 @@ export class NodeParts {
   readonly status: Status
   /** Undefined without the option `wire`. */
   readonly wire: WireReporter | undefined
+  readonly #node: NodeContext
+  readonly #now: () => number
 
-  constructor(node: NodeContext, handlers: NodePartsHandlers) {
+  /** @param deviceParts the parts that only a node with a device key has. */
+  constructor(node: NodeContext, deviceParts: readonly NodePart[], given: NodePartsHandlers) {
+    const handlers = { ...given, diagnostics: () => this.diagnostics() }
+    this.#node = node
+    this.#now = given.now
     const { host, uuid, identity, membership, harmony, settings, problems } = node
     const { trace, wire } = settings
 
@@ -86,7 +93,7 @@ export class NodeParts {
       new FindingProblems(problems, handlers),
       new DeliveryProblems(problems, () => harmony.stalledSessions(), handlers.warn),
       missing,
-      ...(node.deviceParts ?? []),
+      ...deviceParts,
       // These follow the state folder (`identity`), because they use it from their start to their
       // stop.
       identity && new ExpectedPeers(identity, missing, handlers.clock),
@@ -104,12 +111,59 @@ export class NodeParts {
     return at
   }
 
-  /** The fields of all parts. */
-  diagnostics(): PartFields {
-    const fields: Partial<Diagnostics> = { identity: null }
-    for (const part of this.list) Object.assign(fields, part.diagnostics?.())
-    return fields as PartFields
+  /** The headers in our HELLO: those of the application, and those of parts. */
+  get headers(): Headers {
+    let { headers } = this.#node.settings
+    for (const part of this.list) {
+      if (part.headers !== undefined) headers = { ...headers, ...part.headers }
+    }
+    return headers
   }
+
+  /** Stops all parts in reverse order, at the end of a stop or after a failed start. */
+  async stop(lingerMs: number): Promise<void> {
+    for (const part of this.list.toReversed())
+      if (part.stop !== undefined) await part.stop(lingerMs)
+  }
+
+  /** All that this node knows now. */
+  diagnostics(): Diagnostics {
+    const { uuid, name, harmony, host, lifecycle } = this.#node
+    const { mesh, watcher } = lifecycle.current.network ?? {}
+    const { peers, messages, dials, arrivals, counters } = harmony.diagnostics(this.#now())
+    const ofMesh = mesh?.diagnostics()
+    const ofParts: Partial<Diagnostics> = { identity: null }
+    for (const part of this.list) Object.assign(ofParts, part.diagnostics?.())
+
+    return {
+      uuid,
+      name,
+      ...(host.platform !== undefined && { platform: host.platform }),
+      state: networkStateOf(lifecycle.current),
+      endpoint: watcher?.addressState.endpoint ?? null,
+      groups: harmony.ownGroups(),
+      interface: watcher?.diagnostics() ?? null,
+      ...(ofParts as PartFields),
+      peers: peers.map((peer) => {
+        return Object.assign(peer, {
+          backlogBytes: mesh?.backlogBytes(peer.connections.outbound) ?? 0,
+        })
+      }),
+      messages,
+      connections: ofMesh?.connections ?? 0,
+      dials,
+      arrivals,
+      counters: { ...counters, ...ofMesh?.counters },
+      keyMismatchCount: ofMesh?.keyMismatchCount ?? 0,
+    }
+  }
+}
+
+/** Diagnostics show the node as its peers see it, so it is `started` until its goodbye. */
+function networkStateOf({ isOnline, stage, network }: Run): Diagnostics['state'] {
+  if (isOnline) return 'started'
+  if (stage === 'opening') return 'starting'
+  return network === undefined ? 'stopped' : 'stopping'
 }
 
 function createLog(

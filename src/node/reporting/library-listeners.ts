@@ -2,7 +2,7 @@
 // throw or be removed all at once.
 
 import type { EventEmitter } from 'eventemitter3'
-import { internalsOf } from '../../base/internals.ts'
+import { NodeRegistry } from '../../base/node-registry.ts'
 
 type Listener = (event: never) => void
 
@@ -12,6 +12,8 @@ interface ListenerHandlers {
   /** Reports an error that a listener threw. */
   readonly surface: (error: unknown) => void
 }
+
+export const LIBRARY_LISTENERS = new NodeRegistry<LibraryListeners>()
 
 /** The listeners that libraries have on one node. */
 export class LibraryListeners {
@@ -23,7 +25,7 @@ export class LibraryListeners {
 
   /** Undefined unless `emitter` is a node. */
   static of(emitter: object): LibraryListeners | undefined {
-    return internalsOf(emitter)?.listeners
+    return LIBRARY_LISTENERS.get(emitter)
   }
 
   constructor(handlers: ListenerHandlers) {

@@ -1,6 +1,6 @@
 // Lets the parts of a node and the libraries log an error of the program.
 
-import { internalsOf } from '../../base/internals.ts'
+import { NodeRegistry } from '../../base/node-registry.ts'
 
 /** An error of the program that Lyre has caught. */
 export interface Failure {
@@ -11,7 +11,9 @@ export interface Failure {
   readonly error: unknown
 }
 
+export const FAILURE_LOGS = new NodeRegistry<(failure: Failure) => void>()
+
 /** The rate limit of warnings does not apply, so the collector gets each new error. */
 export function logFailure(lyre: object, failure: Failure): void {
-  internalsOf(lyre)?.driver.log.handleThrown(failure)
+  FAILURE_LOGS.get(lyre)?.(failure)
 }

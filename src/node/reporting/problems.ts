@@ -10,7 +10,7 @@ import {
   type Problem,
 } from '../../../protocol/status/status.ts'
 import { Credentials } from '../../base/credentials.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { NodeRegistry } from '../../base/node-registry.ts'
 import { hideSecrets } from '../../base/secret-redaction.ts'
 
 /**
@@ -74,6 +74,8 @@ interface Entry {
 /** The entries of one owner and code, by their topic. */
 type Kind = Map<string, Entry>
 
+export const PROBLEMS = new NodeRegistry<Problems>()
+
 /** The problems of one node, over all its starts and stops. */
 export class Problems {
   /** Called after each change. The callback must not call this object synchronously. */
@@ -89,7 +91,7 @@ export class Problems {
 
   /** Undefined unless `node` is a node. */
   static of(node: object): Problems | undefined {
-    return internalsOf(node)?.problems
+    return PROBLEMS.get(node)
   }
 
   constructor(now: () => number, credentials = new Credentials()) {

@@ -6,6 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { noteHandlerFailure } from '../../base/failure-observer.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
+import { createWarning } from '../../base/warn.ts'
 import type { WarningCode } from './codes.ts'
 import { logFailure } from './log-failure.ts'
 import { type ProblemOptions, Problems } from './problems.ts'
@@ -119,14 +120,7 @@ export class Warnings {
     if (!this.#admit(code, options.topic ?? text, options)) return
     const error = 'error' in options ? { error: options.error } : undefined
     const peer = options.peerUuid === undefined ? undefined : { peerUuid: options.peerUuid }
-    const warning: WarningEvent = {
-      type: 'warning',
-      code,
-      text: withoutOwnSecrets(text),
-      causes: [],
-      ...error,
-      ...peer,
-    }
+    const warning = { ...createWarning(code, withoutOwnSecrets(text)), ...error, ...peer }
     this.#node.clock.defer(() => this.#node.emit('warning', warning))
   }
 

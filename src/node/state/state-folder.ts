@@ -12,6 +12,7 @@ import type { SavedRuns } from '../../../protocol/log/saved-log-format.ts'
 import { readProblem } from '../../../protocol/status/status.ts'
 import { ID_HEADER, INCARNATION_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Stamp } from '../../base/node-clock.ts'
+import { createWarning } from '../../base/warn.ts'
 import { UsageError } from '../../errors.ts'
 import type { Folder, Storage } from '../../host/host.ts'
 import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
@@ -300,7 +301,7 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
     this.#nodeProblems?.raise(this, 'state-unwritten', `${text}: ${causes[0]?.remedy}`)
     if (this.#hasWarned) return
     this.#hasWarned = true
-    this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes })
+    this.#warn?.(createWarning('state-unwritten', text, causes))
   }
 
   diagnostics(): { readonly identity: StateDiagnostics } {
@@ -431,8 +432,7 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
     if (text === undefined) this.#nodeProblems?.clear(this, 'state-unwritten', LOCK_TOPIC)
     else {
       this.#nodeProblems?.raise(this, 'state-unwritten', text, { topic: LOCK_TOPIC })
-      if (text !== before)
-        this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes: [] })
+      if (text !== before) this.#warn?.(createWarning('state-unwritten', text))
     }
   }
 

@@ -2,6 +2,7 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import { createWarning } from '../../base/warn.ts'
 import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { StateDiagnostics } from './diagnostics.ts'
@@ -51,11 +52,6 @@ export class CloneWarning implements NodePart {
     if (this.#clones.length === 0) return
     const cause = ofCopiedState(this.#clones.splice(0), this.#state.diagnostics().identity.folder)
     this.#hasWarned = true
-    this.#handlers.warn({
-      type: 'warning',
-      code: 'state-copied',
-      text: cause.seen,
-      causes: [cause],
-    })
+    this.#handlers.warn(createWarning('state-copied', cause.seen, [cause]))
   }
 }

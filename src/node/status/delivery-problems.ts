@@ -5,6 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
 import type { StalledSession } from '../../../protocol/peers/liveness/stalled-sessions.ts'
+import { createWarning } from '../../base/warn.ts'
 import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { Problems } from '../reporting/problems.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
@@ -78,8 +79,7 @@ export class DeliveryProblems implements NodePart {
       const text = `messages ${direction === 'out' ? 'to' : 'from'} ${peer.name} do not arrive; ${CAUSES[cause]}`
       const topic = topicOf(stall)
       this.#problems.raise(this, 'contact-stuck', text, { subject: peer.name, topic })
-      if (!before.includes(topic))
-        this.#warn({ type: 'warning', code: 'contact-stuck', text, causes: [] })
+      if (!before.includes(topic)) this.#warn(createWarning('contact-stuck', text))
     }
   }
 }

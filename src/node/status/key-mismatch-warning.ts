@@ -3,6 +3,7 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
+import { createWarning } from '../../base/warn.ts'
 import type { ConnectionNotice, NodePart } from '../lifecycle/node-part.ts'
 import type { Problems } from '../reporting/problems.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
@@ -56,7 +57,7 @@ export class KeyMismatchWarning implements NodePart {
     const options = { subject: address, severity: 'warning', ...LASTING } as const
     this.#problems.raise(this, 'outsider', `${text}; ${cause.remedy}`, options)
     if (!isNew) return
-    this.#waiting.push({ type: 'warning', code: 'outsider', text, causes: [cause] })
+    this.#waiting.push(createWarning('outsider', text, [cause]))
     this.#handlers.rearmTimer()
   }
 
@@ -80,7 +81,7 @@ export class KeyMismatchWarning implements NodePart {
     this.#problems.raise(this, 'device-refused', text, { lastsMs: REFUSED_MS })
     if (this.#known.has('device')) return
     this.#known.add('device')
-    this.#waiting.push({ type: 'warning', code: 'device-refused', text, causes: [] })
+    this.#waiting.push(createWarning('device-refused', text))
     this.#handlers.rearmTimer()
   }
 

@@ -4,6 +4,7 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
+import { createWarning } from '../../base/warn.ts'
 import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Diagnostics } from './diagnostics.ts'
@@ -69,7 +70,7 @@ export class NoPeersWarning implements NodePart {
     const [cause] = causes
     const seconds = settings.lonelyAfterMs / 1_000
     const text = `no peers for ${seconds} s${cause === undefined ? '' : `: ${cause.seen}`}`
-    const warning = { type: 'warning', code: 'nobody-heard', text, causes } as const
+    const warning = createWarning('nobody-heard', text, causes)
     this.#handlers.warn(
       this.#lastCause === 'goodbye' ? { ...warning, afterGoodbye: true } : warning,
     )

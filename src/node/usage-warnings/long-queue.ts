@@ -4,24 +4,21 @@
 
 import type { LongQueue } from '../../../protocol/peers/delivery/long-queues.ts'
 import { isVisitor } from '../../../protocol/zre/zre.ts'
-import type { NodeAssembly } from '../../base/internals.ts'
 import type { LyreEvent } from '../reporting/events.ts'
+import type { UsageWarnings } from './usage-warnings.ts'
 
-/**
- * Call it after each check of the peers.
- */
-export function warnOfLongQueue({ harmony, usageWarnings, sender }: NodeAssembly): void {
-  const queue = harmony.longQueue
-  if (queue === undefined || !sender.hasProgramSent) return
+/** Call it after each check of the peers, if the program has sent a message. */
+export function warnOfLongQueue(usageWarnings: UsageWarnings, queue: LongQueue | undefined): void {
+  if (queue === undefined) return
 
   // No single line of the program is to blame.
   usageWarnings.warn('queue-long', adviceOn(queue))
 }
 
 /** A queue can overflow within a moment, before warnOfLongQueue() has seen it grow. */
-export function warnOfOverflow({ usageWarnings, sender }: NodeAssembly, event: LyreEvent): void {
+export function warnOfOverflow(usageWarnings: UsageWarnings, event: LyreEvent): void {
   if (event.type !== 'exit' || event.cause !== 'limit' || event.lost === 0) return
-  if (!sender.hasProgramSent || isVisitor(event.peer)) return
+  if (isVisitor(event.peer)) return
 
   const advice =
     `messages to ${event.peer.name} were dropped, because this program has sent more than the ` +

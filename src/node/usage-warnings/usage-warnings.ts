@@ -1,9 +1,9 @@
 // Warns a program of a trap that it has run into: once, with its line, and also without a listener.
 
 import { type CallSite, captureSite } from '../../base/call-site.ts'
-import { requireInternals } from '../../base/internals.ts'
+import { NodeRegistry } from '../../base/node-registry.ts'
 import { userPlaceOf } from '../../base/stack-frames.ts'
-import { warn } from '../../base/warn.ts'
+import { createWarning, warn } from '../../base/warn.ts'
 import { sanitize } from '../../base/wording.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
@@ -23,8 +23,10 @@ const USAGE_WARNING_CODES = [
 
 type UsageWarningCode = (typeof USAGE_WARNING_CODES)[number]
 
+export const USAGE_WARNINGS = new NodeRegistry<UsageWarnings>()
+
 export function usageWarningsOf(node: object): UsageWarnings {
-  return requireInternals(node).usageWarnings
+  return USAGE_WARNINGS.require(node)
 }
 
 /** Whether a warning is one of these. */
@@ -71,7 +73,7 @@ export class UsageWarnings {
 
     const sourceLocation = userPlaceOf(site.stack)
     const text = sourceLocation === undefined ? advice : `${advice} (at ${sourceLocation})`
-    const warning: WarningEvent = { type: 'warning', code, text, causes: [] }
+    const warning: WarningEvent = createWarning(code, text)
     try {
       if (this.printAtExit === undefined) warn(this.#node, warning, this.label)
       else {

@@ -23,6 +23,7 @@ import {
   VALUE_KEY_BYTES_MAX,
 } from '../../../protocol/values/values.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import { createWarning } from '../../base/warn.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
@@ -257,7 +258,7 @@ export class Values {
     if (isOfProgram && !this.#hasWarned && !mayBeWanted(this.#ownSubscriptions.list(), key)) {
       this.#hasWarned = true
       const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
-      this.#node.warn({ type: 'warning', code: 'value-unwanted', text, causes: [] })
+      this.#node.warn(createWarning('value-unwanted', text))
     }
     const known = this.#theirs.list(key, this.#node.clock.now())
     return known.filter((value) => isWanted(this.#shown, value.key))

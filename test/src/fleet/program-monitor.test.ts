@@ -2,8 +2,8 @@
 
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import t from 'tap'
-import { setInternals } from '../../../src/base/internals.ts'
 import { monitorPrograms } from '../../../src/fleet/updater/program-monitor.ts'
+import { INTERNALS } from '../../../src/node/node-internals.ts'
 import { ENABLED, unitOf } from '../../../src/project/machine-paths.ts'
 import { parseMemoryMax, parseRestartBlocked } from '../../../src/project/setting-parsers.ts'
 import { createPi } from '../../support/installed-programs.ts'
@@ -25,7 +25,7 @@ function watch(pi, isOnTrial = false, updates = {}) {
       return () => problems.delete(code)
     },
   }
-  setInternals(lyre, {
+  INTERNALS.set(lyre, {
     everyTick(_, given) {
       round = given
     },

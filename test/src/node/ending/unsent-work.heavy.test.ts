@@ -3,13 +3,12 @@
 import t from 'tap'
 import { Doc } from 'yjs'
 import { z } from 'zod'
-import { internalsOf } from '../../../../src/base/internals.ts'
-import { noteSignal } from '../../../../src/base/signalled-stop.ts'
 import { Lyre, typedValues, watchLogs } from '../../../../src/index.ts'
 import { shareYjs } from '../../../../src/libraries/documents/yjs.ts'
 import { openFeed } from '../../../../src/libraries/feeds/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
 import { all, defineService, serve, use } from '../../../../src/libraries/services/index.ts'
+import { INTERNALS, noteSignal } from '../../../../src/node/node-internals.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 const lamp = defineService('lamp')
@@ -98,7 +97,7 @@ async function begin(t, take = () => {}, level = 'info', searchMs = 0) {
   const lyre = new Lyre(
     { state: 'sensor', want: [], log: { level }, searchMs },
     host,
-    internalsOf(owner).hooks,
+    INTERNALS.get(owner).core.hooks,
   )
   lyre.on('warning', ({ code, text }) => {
     seen.codes.push(code)

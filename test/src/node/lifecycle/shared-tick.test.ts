@@ -1,7 +1,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
-import { tickOf } from '../../../../src/base/tick-loops.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
+import { INTERNALS } from '../../../../src/node/node-internals.ts'
 
 t.test('an idle node, its heartbeat and a loop wake together, each second or sooner', async (t) => {
   const simulation = new Simulation({ seed: 1 })
@@ -23,7 +23,7 @@ t.test('an idle node, its heartbeat and a loop wake together, each second or soo
   await simulation.runUntil(Promise.all([lyre.start(), simulation.createLyre().start()]))
   await simulation.run(333)
   const rounds = []
-  void tickOf(lyre).everyTick(1_000, () => rounds.push(simulation.now), 'loop')
+  void INTERNALS.require(lyre).everyTick(1_000, () => rounds.push(simulation.now), 'loop')
 
   await simulation.run(60_000)
   wakeUps.clear()

@@ -1,31 +1,12 @@
 // Runs the waits of synced(). protocol/peers/sync/member-sync.ts decides when one is over.
 // Spec: members.md 5.
 
-import { NEVER } from '../../../protocol/base/time.ts'
-import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import type { SyncContacts, Synced, SyncOptions } from '../../../protocol/peers/sync/member-sync.ts'
-import { checkSignal } from '../../base/argument-checks.ts'
-import type { Waiters, WaitLimits } from '../../base/waiters.ts'
-import { UsageError } from '../../errors.ts'
-import type { Clock, Host } from '../../host/host.ts'
-
-/** What a wait needs of the node's driver. */
-interface Driver {
-  readonly phase: string
-  readonly state: string
-  readonly startCount: number
-  now(): number
-  run(): void
-  contactStatus(): SyncContacts
-}
-
-/** What a wait needs of its node. */
-export interface SyncingNode {
-  readonly clock: Clock
-  readonly harmony: Harmony
-  readonly driver: Driver
-  readonly waiters: Waiters
-}
+import { NEVER } from '../../protocol/base/time.ts'
+import type { Synced, SyncOptions } from '../../protocol/peers/sync/member-sync.ts'
+import { checkSignal } from '../base/argument-checks.ts'
+import type { WaitLimits } from '../base/waiters.ts'
+import { UsageError } from '../errors.ts'
+import type { NodeCore } from './node-core.ts'
 
 /** How often a wait polls the node if no event comes. */
 const STEP_MS = 100
@@ -35,7 +16,7 @@ const STEP_MS = 100
  * @throws TimeoutError if the node stops; the signal's reason.
  */
 export async function awaitSync(
-  { clock, harmony, driver, waiters }: SyncingNode,
+  { host: { clock }, harmony, driver, parts, lifecycle, waiters }: NodeCore,
   options: SyncOptions,
   { timeoutMs, ...limits }: WaitLimits,
 ): Promise<Synced> {
@@ -51,7 +32,8 @@ export async function awaitSync(
   // reactions to an event.
   const timer = clock.timer(() => {
     const now = driver.now()
-    const { isFinal, isComplete, missing } = sync.step(driver.contactStatus(), now)
+    const contacts = lifecycle.current.isOnline ? parts.discoveries.contacts() : 'pending'
+    const { isFinal, isComplete, missing } = sync.step(contacts, now)
     isDue = false
     if (isFinal) result = { isComplete, missing }
     else timer.set(Math.min(endAt, now + STEP_MS))
@@ -85,29 +67,24 @@ const START_WAIT_MS = 10_000
  * @returns what is left of `timeoutMs`.
  */
 export async function awaitStart(
-  {
-    host: { clock },
-    driver,
-    waiters,
-  }: { readonly host: Host; readonly driver: Driver; readonly waiters: Waiters },
+  { host: { clock }, lifecycle, waiters }: NodeCore,
   { signal, timeoutMs, site }: WaitLimits,
 ): Promise<number> {
   const beganAt = clock.now()
   let leftMs = timeoutMs
 
   while (leftMs > START_WAIT_MS) {
-    const state = driver.phase
-    const startCount = driver.startCount
-    const isStopped = state === 'stopped'
-    if (!isStopped && state !== 'starting') break
+    const { stage, network } = lifecycle.current
+    if (network !== undefined && stage !== 'opening') break
+    const isStopped = stage !== 'opening'
 
     await waiters.wait(
       { signal, timeoutMs: isStopped ? START_WAIT_MS : leftMs, site },
       {
         poll: () => {
           // The stop is about to reject this wait.
-          if (driver.state === 'stopping') return undefined
-          return driver.phase !== state || driver.startCount !== startCount || undefined
+          if (lifecycle.state === 'stopping') return undefined
+          return lifecycle.current.stage !== stage || undefined
         },
         late: () =>
           isStopped
