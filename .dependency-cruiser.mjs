@@ -15,7 +15,7 @@ const ORDER = {
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'close-reasons.ts, host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'reporting < lifecycle + usage-warnings + security + transport + discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices < parts, siblings < driver.ts < burst-error.ts < congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-core.ts < ending, starting, sync-waits.ts < node-assembly.ts < node-internals.ts < sibling-creation.ts < lyre.ts < additions',
+    'node-addresses.ts, node-timer.ts, warnings < events < node-part.ts < advice, security < transport < discovery < run < channels, loops < descriptions, lists, log, values < diagnostics + health + metrics + status + tracing < options, public-node.ts, state < devices < siblings, wiring < driver.ts < burst-error.ts < congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-core.ts < starting, stopping, sync-waits.ts < node-assembly.ts < node-internals.ts < sibling-creation.ts < lyre.ts < collector, pairing, prometheus, typed',
   'sim/':
     'world < assertions.ts + devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < index.ts',
   'web/': 'shared < client, server < page',
@@ -91,11 +91,11 @@ const IMPORTS_ONLY = {
   'src/pipe/': `src/index.ts src/node/log/foreign-levels.ts src/node/log/stream-backpressure.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
-  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/additions/ src/node/options/ src/node/reporting/ src/node/security/ sim/scenarios/files/`,
+  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/collector/ src/node/events/ src/node/options/ src/node/pairing/ src/node/security/ sim/scenarios/files/`,
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts protocol/base/addresses.ts protocol/base/endpoints.ts protocol/feeds/storage.ts ${NODE_INTERNALS} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/status/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
+  'cli/': `src/index.ts protocol/base/addresses.ts protocol/base/endpoints.ts protocol/feeds/storage.ts ${NODE_INTERNALS} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/diagnostics/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${SHOUTS} ${HELPERS} ${SHARED} cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
@@ -123,9 +123,9 @@ const IMPORTED_ONLY_BY = {
 const PACKAGES = {
   'src/base/text-encoding.ts': '@exodus/bytes',
   'src/host/system/': 'node:* multicast-dns @noble/ciphers',
-  'src/node/reporting/ src/node/lifecycle/ src/node/channels/ src/node/log/ src/node/status/ src/node/additions/':
+  'src/node/channels/ src/node/collector/ src/node/events/ src/node/log/ src/node/pairing/ src/node/status/ src/node/typed/':
     'eventemitter3',
-  'src/node/*.ts src/node/siblings/ src/node/parts/': 'eventemitter3 uuid',
+  'src/node/*.ts src/node/siblings/ src/node/wiring/': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`src/json-lines/ ${ENGINES} ${ZEROMQ}`]: 'node:*',
   'src/formats/': 'node:* fflate',

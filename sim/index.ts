@@ -38,7 +38,7 @@ export {
   Collector,
   type CollectorEvents,
   type CollectorOptions,
-} from '../src/node/additions/collector/collector.ts'
+} from '../src/node/collector/collector.ts'
 export type { LogLine, LogLineNode, LogLineRecord } from '../src/node/log/lines.ts'
 export { Lyre } from '../src/node/lyre.ts'
 export { NetworkKey } from '../src/node/security/network-key.ts'

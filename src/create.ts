@@ -5,16 +5,16 @@ import { hideOwnSecrets } from './base/secret-redaction.ts'
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
 import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
+import { usageWarningsOf } from './node/advice/usage-warnings.ts'
+import { listenerOf } from './node/events/library-listeners.ts'
 import { Lyre } from './node/lyre.ts'
 import { awaitedBy, noteSignal } from './node/node-internals.ts'
 import { withDevNetwork } from './node/options/dev-network.ts'
 import { withVariables } from './node/options/environment-options.ts'
 import { type KeyPlaces, readUserKey, withMachineKey } from './node/options/machine-key.ts'
 import type { LyreOptions } from './node/options/options.ts'
-import { listenerOf } from './node/reporting/library-listeners.ts'
 import { readKeyFile } from './node/security/key-file.ts'
 import type { NetworkKey } from './node/security/network-key.ts'
-import { usageWarningsOf } from './node/usage-warnings/usage-warnings.ts'
 
 /** Where this process finds the key of its machine. */
 export const KEY_PLACES: KeyPlaces = { host: systemHost, variables: userVariables, userKeyFile }

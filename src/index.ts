@@ -12,24 +12,20 @@ import type { Disk } from './host/host.ts'
 import { systemHost } from './host/system/index.ts'
 import { LineStream } from './host/system/line-stream.ts'
 import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
-import {
-  Collector,
-  type CollectorOptions,
-  checkLevel,
-} from './node/additions/collector/collector.ts'
-import { LogWatch } from './node/additions/collector/log-watch.ts'
+import { Collector, type CollectorOptions, checkLevel } from './node/collector/collector.ts'
+import { LogWatch } from './node/collector/log-watch.ts'
+import { type LogStream, logSink } from './node/log/stream.ts'
+import { Lyre } from './node/lyre.ts'
+import { readVariable } from './node/options/flag-options.ts'
+import { withMachineKey } from './node/options/machine-key.ts'
+import type { LyreOptions } from './node/options/options.ts'
 import {
   openPairingAt,
   type Pairing,
   type PairingOptions,
   type PairWithOptions,
   pairAt,
-} from './node/additions/pairing/pairing.ts'
-import { type LogStream, logSink } from './node/log/stream.ts'
-import { Lyre } from './node/lyre.ts'
-import { readVariable } from './node/options/flag-options.ts'
-import { withMachineKey } from './node/options/machine-key.ts'
-import type { LyreOptions } from './node/options/options.ts'
+} from './node/pairing/pairing.ts'
 import { findKey, locationOf, writeKeyFile } from './node/security/key-file.ts'
 import {
   copyOfKey,
@@ -98,31 +94,29 @@ export type {
 export { loadFile, saveFile } from './host/saving/save-file.ts'
 export type { Variables } from './host/system/user-key-path.ts'
 export { userKeyFile } from './host/system/user-key-path.ts'
-export type { CollectorEvents, CollectorOptions } from './node/additions/collector/collector.ts'
-export { LogWatch, type LogWatchEvents } from './node/additions/collector/log-watch.ts'
-export type { Admitted, OwnerKeys } from './node/additions/pairing/admission-owner.ts'
-export type {
-  JoinedMachine,
-  Pairing,
-  PairingEvents,
-  PairingNetwork,
-  PairingOptions,
-  PairWithOptions,
-} from './node/additions/pairing/pairing.ts'
-export { type PrometheusRegistry, registerMetrics } from './node/additions/prometheus/prometheus.ts'
-export { type TypedGroup, type TypedShout, typedGroup } from './node/additions/typed-group.ts'
-export {
-  type TypedValue,
-  type TypedValueEvent,
-  type TypedValues,
-  typedValues,
-} from './node/additions/typed-values.ts'
 export {
   Channel,
   type ChannelEvents,
   type ChannelMessage,
   type Withdrawal,
 } from './node/channels/channel.ts'
+export type { CollectorEvents, CollectorOptions } from './node/collector/collector.ts'
+export { LogWatch, type LogWatchEvents } from './node/collector/log-watch.ts'
+export type {
+  Diagnostics,
+  RememberedPeer,
+  StateDiagnostics,
+} from './node/diagnostics/diagnostics.ts'
+export {
+  causesOf,
+  type Evidence,
+  type Finding,
+  type FindingCode,
+  findingsOf,
+  type SeedEvidence,
+  type Severity,
+  worstFirst,
+} from './node/diagnostics/findings.ts'
 export type { BeaconDiagnostics, SendFailure } from './node/discovery/beacon-diagnostics.ts'
 export type {
   GossipDiagnostics,
@@ -132,15 +126,6 @@ export type {
 export type { InterfaceChoice, SkipCode, SkippedInterface } from './node/discovery/interfaces.ts'
 export type { MdnsDiagnostics } from './node/discovery/mdns-discovery.ts'
 export type { ScanDiagnostics } from './node/discovery/scan-discovery.ts'
-export type { ChosenInterface } from './node/lifecycle/node-addresses.ts'
-export type { Round } from './node/lifecycle/periodic-loop.ts'
-export type { StopHook } from './node/lifecycle/stop-tasks.ts'
-export type { LogDiagnostics } from './node/log/event-logger.ts'
-export type { LogLine, LogLineNode, LogLineRecord } from './node/log/lines.ts'
-export type { LogReceiverDiagnostics } from './node/log/log-receiver.ts'
-export type { LogSenderDiagnostics, LogTargetDiagnostics } from './node/log/pub-socket-sender.ts'
-export type { LogStream } from './node/log/stream.ts'
-export type { LogOptions, LyreLimits, LyreOptions } from './node/options/options.ts'
 export {
   type EventOf,
   type HandlerEvent,
@@ -151,26 +136,15 @@ export {
   type StartEvent,
   text,
   type ValueEvent,
-} from './node/reporting/events.ts'
-export type { ProblemEvent } from './node/reporting/problems.ts'
-export type { WarningEvent } from './node/reporting/warning-event.ts'
-export { looksLikeKey } from './node/security/key-text.ts'
-export type { SecurityDiagnostics } from './node/security/membership.ts'
-export { NetworkKey } from './node/security/network-key.ts'
-export type { SiblingOptions } from './node/siblings/sibling-nodes.ts'
-export type { ReportOptions } from './node/status/application-problems.ts'
-export type { Diagnostics, RememberedPeer, StateDiagnostics } from './node/status/diagnostics.ts'
-export {
-  causesOf,
-  type Evidence,
-  type Finding,
-  type FindingCode,
-  findingsOf,
-  type SeedEvidence,
-  type Severity,
-  worstFirst,
-} from './node/status/findings.ts'
-export type { MetricSource } from './node/status/library-metrics.ts'
+} from './node/events/events.ts'
+export type { ReportOptions } from './node/health/application-problems.ts'
+export type { LogDiagnostics } from './node/log/event-logger.ts'
+export type { LogLine, LogLineNode, LogLineRecord } from './node/log/lines.ts'
+export type { LogReceiverDiagnostics } from './node/log/log-receiver.ts'
+export type { LogSenderDiagnostics, LogTargetDiagnostics } from './node/log/pub-socket-sender.ts'
+export type { LogStream } from './node/log/stream.ts'
+export type { Round } from './node/loops/periodic-loop.ts'
+export type { MetricSource } from './node/metrics/library-metrics.ts'
 export {
   type HistogramSample,
   METRICS,
@@ -180,7 +154,24 @@ export {
   type MetricName,
   type MetricSample,
   type Metrics,
-} from './node/status/metrics.ts'
+} from './node/metrics/metrics.ts'
+export type { ChosenInterface } from './node/node-addresses.ts'
+export type { LogOptions, LyreLimits, LyreOptions } from './node/options/options.ts'
+export type { Admitted, OwnerKeys } from './node/pairing/admission-owner.ts'
+export type {
+  JoinedMachine,
+  Pairing,
+  PairingEvents,
+  PairingNetwork,
+  PairingOptions,
+  PairWithOptions,
+} from './node/pairing/pairing.ts'
+export { type PrometheusRegistry, registerMetrics } from './node/prometheus/prometheus.ts'
+export type { StopHook } from './node/run/stop-tasks.ts'
+export { looksLikeKey } from './node/security/key-text.ts'
+export type { SecurityDiagnostics } from './node/security/membership.ts'
+export { NetworkKey } from './node/security/network-key.ts'
+export type { SiblingOptions } from './node/siblings/sibling-nodes.ts'
 export {
   type PeerStatus,
   StatusWatch,
@@ -192,7 +183,14 @@ export type {
   WireLink,
   WireMessage,
   WireMoment,
-} from './node/status/wire-reporter.ts'
+} from './node/tracing/wire-reporter.ts'
+export { type TypedGroup, type TypedShout, typedGroup } from './node/typed/typed-group.ts'
+export {
+  type TypedValue,
+  type TypedValueEvent,
+  type TypedValues,
+  typedValues,
+} from './node/typed/typed-values.ts'
 export type {
   InputAt,
   KeyOf,
@@ -202,6 +200,8 @@ export type {
   PatternOf,
 } from './node/values/key-validators.ts'
 export type { OwnValue, ValueOptions } from './node/values/values.ts'
+export type { ProblemEvent } from './node/warnings/problems.ts'
+export type { WarningEvent } from './node/warnings/warning-event.ts'
 export { Collector, Lyre }
 
 /** The files of this machine. A node has them as `lyre.disk`, which is virtual in a simulation. */

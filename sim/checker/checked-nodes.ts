@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { ExitCause } from '../../protocol/peers/peer/peer-record.ts'
-import type { LyreEvent } from '../../src/node/reporting/events.ts'
+import type { LyreEvent } from '../../src/node/events/events.ts'
 import type { NetworkKey } from '../../src/node/security/network-key.ts'
 import type { Action } from '../../src/node/transport/simulation-hooks.ts'
 import type { Fault, SimulatedNode } from '../world/history.ts'

@@ -5,7 +5,7 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { decodeMark, isOfLog } from '../../protocol/channels/channels.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
-import type { LyreEvent } from '../../src/node/reporting/events.ts'
+import type { LyreEvent } from '../../src/node/events/events.ts'
 import type { Action } from '../../src/node/transport/simulation-hooks.ts'
 import type { CheckedNode, CheckedNodes, KnownPeer } from './checked-nodes.ts'
 import type { Report } from './findings.ts'

@@ -2,7 +2,7 @@
 // cannot read their messages. (I21)
 
 import { utf8 } from '../../protocol/base/bytes.ts'
-import type { LyreEvent } from '../../src/node/reporting/events.ts'
+import type { LyreEvent } from '../../src/node/events/events.ts'
 import type { HistoryObserver, MessageRecord, OctetsRecord } from '../world/history.ts'
 import type { CheckedNode, CheckedNodes } from './checked-nodes.ts'
 import type { Report } from './findings.ts'

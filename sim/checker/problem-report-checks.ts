@@ -3,7 +3,7 @@
 // Spec: docs/reference/troubleshooting.md.
 
 import type { Problem } from '../../protocol/status/status.ts'
-import type { LyreEvent } from '../../src/node/reporting/events.ts'
+import type { LyreEvent } from '../../src/node/events/events.ts'
 import type { CheckedNode, CheckedNodes } from './checked-nodes.ts'
 import type { MessageChecks } from './delivery-checks.ts'
 import type { Report } from './findings.ts'

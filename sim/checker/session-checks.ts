@@ -6,7 +6,7 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
-import type { LyreEvent } from '../../src/node/reporting/events.ts'
+import type { LyreEvent } from '../../src/node/events/events.ts'
 import {
   type CheckedNode,
   type CheckedNodes,

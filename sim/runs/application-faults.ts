@@ -2,9 +2,9 @@
 // never read. Errors that are thrown on purpose are remembered, so that a run can distinguish them
 // from real ones.
 
+import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/node/events/events.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
-import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/node/reporting/events.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
 import type { Random } from '../world/random.ts'

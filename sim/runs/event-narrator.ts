@@ -7,7 +7,7 @@ import type {
   LastingFault,
   Moment,
   NodeCondition,
-} from '../../src/node/status/simulation-timeline.ts'
+} from '../../src/node/tracing/simulation-timeline.ts'
 import { nameOf } from '../checker/recent-history.ts'
 import type {
   ActionRecord,

@@ -4,9 +4,9 @@
 
 import { utf8 } from '../../protocol/base/bytes.ts'
 import { BurstError } from '../../src/node/burst-error.ts'
+import type { LyreEvent } from '../../src/node/events/events.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
-import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import { OPEN_NETWORK, type RunNetwork } from '../checker/checked-nodes.ts'
 import { SLOT_HEADER } from '../checker/encryption-checks.ts'
 import { LOGGED_AT } from '../checker/log-checks.ts'

@@ -1,7 +1,7 @@
 // What goes into one run of a scenario, and what comes out. Plans and verdicts are plain JSON, so
 // they pass between threads.
 
-import type { Moment } from '../../src/node/status/simulation-timeline.ts'
+import type { Moment } from '../../src/node/tracing/simulation-timeline.ts'
 import type { FetchFault } from '../runs/faults/fault-options.ts'
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import type { FileLoss } from '../world/disk/power-cut-report.ts'

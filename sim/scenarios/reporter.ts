@@ -2,7 +2,7 @@
 // contexts, so their timers and output are real.
 
 import { basename } from 'node:path'
-import type { MomentKind } from '../../src/node/status/simulation-timeline.ts'
+import type { MomentKind } from '../../src/node/tracing/simulation-timeline.ts'
 import { Narrator } from '../runs/event-narrator.ts'
 import type { ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'

@@ -2,8 +2,8 @@
 // shows the progress, writes lines and reacts to Ctrl-C.
 
 import { isMainThread, parentPort, workerData } from 'node:worker_threads'
-import type { Moment } from '../../src/node/status/simulation-timeline.ts'
-import type { WireEvent } from '../../src/node/status/wire-reporter.ts'
+import type { Moment } from '../../src/node/tracing/simulation-timeline.ts'
+import type { WireEvent } from '../../src/node/tracing/wire-reporter.ts'
 import { type Plan, run } from '../runs/run.ts'
 import { functionRecord, recordFunctions } from '../scenarios/files/bundle/function-coverage.ts'
 import { shareBuilds } from '../scenarios/files/bundle/shared-builds.ts'

@@ -77,30 +77,27 @@ export type {
   Storage,
 } from '../host/host.ts'
 export { saveFile } from '../host/saving/save-file.ts'
+export { warnOfDates } from '../node/advice/dates.ts'
+export { usageWarningsOf } from '../node/advice/usage-warnings.ts'
 export type { Channel, ChannelMessage } from '../node/channels/channel.ts'
 export type { SendQueues, SlowPeers } from '../node/channels/slow-peers.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/peer-descriptions.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
-export { meetChannel } from '../node/ending/young-node-delivery.ts'
+export { text, type ValueEvent } from '../node/events/events.ts'
+export { listen } from '../node/events/library-listeners.ts'
+export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'
+export { Histogram } from '../node/metrics/histogram.ts'
+export type { MetricSource } from '../node/metrics/library-metrics.ts'
+export type { MetricSample, Metrics } from '../node/metrics/metrics.ts'
 export type {
   DeliveryLimits,
   EndWarning,
   Exit,
   ReportUnsent,
   Unsent,
-} from '../node/lifecycle/stop-tasks.ts'
-export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'
-export { text, type ValueEvent } from '../node/reporting/events.ts'
-export { listen } from '../node/reporting/library-listeners.ts'
-export { logFailure } from '../node/reporting/log-failure.ts'
-export type { WarningEvent } from '../node/reporting/warning-event.ts'
-export type { WarningCode, WarningOptions } from '../node/reporting/warnings.ts'
+} from '../node/run/stop-tasks.ts'
 export { beginsAsPrivateKey } from '../node/security/private-keys.ts'
-export { Histogram } from '../node/status/histogram.ts'
-export type { MetricSource } from '../node/status/library-metrics.ts'
-export type { MetricSample, Metrics } from '../node/status/metrics.ts'
-export { warnOfDates } from '../node/usage-warnings/dates.ts'
-export { usageWarningsOf } from '../node/usage-warnings/usage-warnings.ts'
+export { meetChannel } from '../node/stopping/young-node-delivery.ts'
 export { checkJsonWrite } from '../node/values/json-writes.ts'
 export {
   type InputAt,
@@ -115,6 +112,9 @@ export {
   validatorsOf,
 } from '../node/values/key-validators.ts'
 export { VALUES_CHANNEL } from '../node/values/values.ts'
+export { logFailure } from '../node/warnings/log-failure.ts'
+export type { WarningEvent } from '../node/warnings/warning-event.ts'
+export type { WarningCode, WarningOptions } from '../node/warnings/warnings.ts'
 export { awaitAnswers, doubtOf } from './await-answers.ts'
 export { ClosableEmitter } from './closable-emitter.ts'
 export { Scope } from './scope.ts'
@@ -144,7 +144,7 @@ export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
   return INTERNALS.require(lyre).openValues().list(key)
 }
 export { createWarning } from '../base/warn.ts'
-export type { LoopOwner } from '../node/lifecycle/work-context.ts'
+export type { LoopOwner } from '../node/loops/work-context.ts'
 export {
   describerOf,
   heldEventsOf,

@@ -2,7 +2,7 @@
 
 import type { NodeClock } from '../base/node-clock.ts'
 import { ResettableTimer } from '../base/resettable-timer.ts'
-import type { Warnings } from '../node/reporting/warnings.ts'
+import type { Warnings } from '../node/warnings/warnings.ts'
 
 /** The problem to raise during a stall. */
 export interface StallProblem {

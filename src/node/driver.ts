@@ -1,6 +1,6 @@
 // Carries out what Harmony decides: it dials and writes through the mesh, emits events to the
 // application, and calls the parts beside the path of messages, such as discovery and the log
-// (parts/node-parts.ts). It also has the node's one timer. A received message is decoded and
+// (wiring/node-parts.ts). It also has the node's one timer. A received message is decoded and
 // emitted synchronously, without any `await` in between.
 
 import { NEVER } from '../../protocol/base/time.ts'
@@ -10,16 +10,16 @@ import type { ConnectionId } from '../../protocol/peers/peer/connection-states.t
 import { handshakeMs } from '../../protocol/peers/peer/liveness.ts'
 import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Waiters } from '../base/waiters.ts'
-import type { ConnectionNotice, PeerChange } from './lifecycle/node-part.ts'
-import { NodeTimer } from './lifecycle/node-timer.ts'
-import type { Network } from './lifecycle/run.ts'
-import type { NodeContext } from './parts/node-context.ts'
-import type { NodeParts } from './parts/node-parts.ts'
-import type { LyreEvent } from './reporting/events.ts'
-import type { WarningEvent } from './reporting/warning-event.ts'
+import type { LyreEvent } from './events/events.ts'
+import type { ConnectionNotice, PeerChange } from './node-part.ts'
+import { NodeTimer } from './node-timer.ts'
+import type { Network } from './run/run.ts'
 import type { MeshHandlers, MeshOptions } from './transport/mesh.ts'
 import { Mesh } from './transport/mesh.ts'
 import type { MeshApi } from './transport/simulation-hooks.ts'
+import type { WarningEvent } from './warnings/warning-event.ts'
+import type { NodeContext } from './wiring/node-context.ts'
+import type { NodeParts } from './wiring/node-parts.ts'
 
 /** The network of the current run, with the timer that serves it. */
 interface Running extends Network {

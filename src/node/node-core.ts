@@ -2,9 +2,9 @@
 
 import type { Dispatcher } from './dispatcher.ts'
 import type { Driver } from './driver.ts'
-import type { NodeContext } from './parts/node-context.ts'
-import type { NodeParts } from './parts/node-parts.ts'
 import type { Sender } from './sender.ts'
+import type { NodeContext } from './wiring/node-context.ts'
+import type { NodeParts } from './wiring/node-parts.ts'
 
 export interface NodeCore extends NodeContext {
   readonly parts: NodeParts

@@ -4,12 +4,12 @@ import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { ValueChange } from '../../protocol/values/peer-values.ts'
 import { NodeRegistry } from '../base/node-registry.ts'
 import type { Describer } from './descriptions/describer.ts'
-import type { Lifecycle } from './lifecycle/lifecycle.ts'
-import type { WorkContext } from './lifecycle/work-context.ts'
+import type { EventStream } from './events/event-stream.ts'
+import type { HeldEvents } from './events/held-events.ts'
+import type { WorkContext } from './loops/work-context.ts'
 import type { NodeAssembly } from './node-assembly.ts'
 import type { Settings } from './options/settings.ts'
-import type { EventStream } from './reporting/event-stream.ts'
-import type { HeldEvents } from './reporting/held-events.ts'
+import type { Lifecycle } from './run/lifecycle.ts'
 
 export type { EventStream }
 

@@ -3,9 +3,9 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
 import type { Host } from '../host/host.ts'
-import type { Linger } from './lifecycle/run.ts'
 import { INTERNALS } from './node-internals.ts'
 import type { LyreOptions } from './options/options.ts'
+import type { Linger } from './run/run.ts'
 import {
   type Address,
   hooksOfSibling,

@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import ts from 'typescript'
-import { EVENT_TYPES } from '../../src/node/reporting/events.ts'
+import { EVENT_TYPES } from '../../src/node/events/events.ts'
 import { wholeList } from '../support/list-patterns.ts'
 import { MANUAL } from '../support/manual.ts'
 import { freePort } from '../support/nodes.ts'
@@ -220,7 +220,7 @@ t.test('the page about the API has each method, option, event and error', async 
 t.test('the table of codes has each code', async (t) => {
   const page = read('docs/reference/codes.md')
   const [, union = ''] =
-    /type FindingCode =(.*?)\n\n/s.exec(read('src/node/reporting/finding.ts')) ?? []
+    /type FindingCode =(.*?)\n\n/s.exec(read('src/node/warnings/finding.ts')) ?? []
   const lines = read('cli/subcommands/doctor/diagnosis.ts').match(/\bcode: .*'/g) ?? []
   const raised = readdirSync(`${ROOT}/src`, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts'))

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
-import { METRICS, type MetricMeaning } from '../../src/node/status/metrics.ts'
+import { METRICS, type MetricMeaning } from '../../src/node/metrics/metrics.ts'
 
 const FOLDER = fileURLToPath(new URL('../../docs/monitoring/', import.meta.url))
 const MEANINGS: Readonly<Record<string, MetricMeaning>> = METRICS

@@ -47,7 +47,7 @@ t.test('random numbers and timers in pure code are found, with their replacement
 })
 
 t.test('types that are imported in place are found', async (t) => {
-  const check = (line: string) => checkTypeImports(file('src/node/lifecycle/node-part.ts', line))
+  const check = (line: string) => checkTypeImports(file('src/node/node-part.ts', line))
   t.equal(check("type Node = import('../node/lyre.ts').Lyre").length, 1)
   t.equal(check("type Module = typeof import('../node/lyre.ts')").length, 1)
   t.same(check("import('./events.ts').then(use)"), [])

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { type Lyre, Simulation } from '../../sim/index.ts'
-import { text } from '../../src/node/reporting/events.ts'
+import { text } from '../../src/node/events/events.ts'
 import { FIDELITIES } from '../support/simulation.ts'
 
 async function pair(fidelity: 'wire' | 'message') {

@@ -9,12 +9,12 @@ import { Mailbox } from '../../protocol/peers/peer/mailbox.ts'
 import type { Invariant } from '../../sim/checker/findings.ts'
 import type { WorkloadName } from '../../sim/runs/workloads.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon-discovery.ts'
+import { EventStream } from '../../src/node/events/event-stream.ts'
 import { ListQueries } from '../../src/node/lists/list-queries.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import { EventStream } from '../../src/node/reporting/event-stream.ts'
-import { Problems } from '../../src/node/reporting/problems.ts'
 import { Membership } from '../../src/node/security/membership.ts'
 import { Mesh } from '../../src/node/transport/mesh.ts'
+import { Problems } from '../../src/node/warnings/problems.ts'
 
 export type Mutant = {
   readonly name: string

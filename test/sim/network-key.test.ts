@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { type NetworkKey, Simulation, type Stream } from '../../sim/index.ts'
+import { text } from '../../src/node/events/events.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import { text } from '../../src/node/reporting/events.ts'
 
 t.test('a run with a drawn key can be repeated, and each call draws another key', async (t) => {
   const play = async (seed: number) => {

@@ -12,7 +12,7 @@ import {
   type LyreOptions,
   type Peer,
 } from '../../src/index.ts'
-import { EVENT_TYPES } from '../../src/node/reporting/events.ts'
+import { EVENT_TYPES } from '../../src/node/events/events.ts'
 import { Heard } from './heard.ts'
 import { LOOPBACK_BEACONS } from './platform.ts'
 

@@ -2,9 +2,9 @@
 
 import type { Test } from 'tap'
 import { type Lyre, type SimulatedNode, Simulation } from '../../sim/index.ts'
+import type { LyreEvent } from '../../src/node/events/events.ts'
+import { text } from '../../src/node/events/events.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
-import type { LyreEvent } from '../../src/node/reporting/events.ts'
-import { text } from '../../src/node/reporting/events.ts'
 
 export const FIDELITIES = ['wire', 'message'] as const
 

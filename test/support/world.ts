@@ -27,7 +27,7 @@ import type {
   Timer,
 } from '../../src/host/host.ts'
 import { chooseInterfaces } from '../../src/node/discovery/interfaces.ts'
-import type { NodeAddresses } from '../../src/node/lifecycle/node-addresses.ts'
+import type { NodeAddresses } from '../../src/node/node-addresses.ts'
 import { testCiphers } from './ciphers.ts'
 import { WatchedStream } from './watched-stream.ts'
 

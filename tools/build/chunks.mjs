@@ -38,7 +38,7 @@ const ON_DEMAND = {
     'src/node/devices/list-spreader.ts',
   ],
   // It loads its cryptography on first use anyway.
-  pairing: ['src/node/additions/pairing/pairing.ts'],
+  pairing: ['src/node/pairing/pairing.ts'],
 }
 const CLASS_NAME = /^[A-Z][a-z]/
 

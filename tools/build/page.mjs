@@ -98,7 +98,7 @@ function buildPage() {
     name,
     readFileSync(`cli/subcommands/dev/injected/${name}`, 'utf8'),
   ])
-  const declared = readFileSync('src/node/reporting/codes.ts', 'utf8')
+  const declared = readFileSync('src/node/warnings/codes.ts', 'utf8')
   const codes = [...declared.matchAll(/^ {2}'?([\w-]+)'?: Code</gm)].map(([, name]) => name)
   const code = `export const FILES = ${JSON.stringify(files, null, 2)}
 export const RELOAD_GUARD = ${JSON.stringify(guard)}

@@ -194,7 +194,7 @@ function rowOfFinding(comment: string, kind: Kind): string[] {
 }
 
 function codesPage(): string {
-  const source = readFileSync(new URL('../../src/node/reporting/codes.ts', import.meta.url), 'utf8')
+  const source = readFileSync(new URL('../../src/node/warnings/codes.ts', import.meta.url), 'utf8')
   const parts = source.matchAll(/^ {2}\/\/ (.+)\.\n([\s\S]*?)(?=^ {2}\/\/ |^\})/gm)
   const sections = Array.from(parts, ([, title, body = '']) => {
     const entries = body.matchAll(/\/\*\*([\s\S]*?)\*\/\n([^/]+)/g)

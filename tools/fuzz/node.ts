@@ -10,9 +10,9 @@ import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../protocol/zmtp/
 import { decodeZre } from '../../protocol/zre/zre.ts'
 import type { StreamHandlers } from '../../src/host/host.ts'
 import { BurstError } from '../../src/node/burst-error.ts'
+import { EVENT_TYPES, type LyreEvent } from '../../src/node/events/events.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import type { LyreLimits } from '../../src/node/options/options.ts'
-import { EVENT_TYPES, type LyreEvent } from '../../src/node/reporting/events.ts'
 import { uuidOf } from '../../test/support/harmony.ts'
 import type { WatchedStream } from '../../test/support/watched-stream.ts'
 import {

@@ -12,13 +12,13 @@ import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { createWarning } from '../../src/base/warn.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError } from '../../src/libraries/services/errors.ts'
-import { EventStream } from '../../src/node/reporting/event-stream.ts'
+import { EventStream } from '../../src/node/events/event-stream.ts'
 import type {
   HeardEvent,
   LyreEvent,
   LyreEvents,
   OverrunEvent,
-} from '../../src/node/reporting/events.ts'
+} from '../../src/node/events/events.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'
 import type { CallStep } from '../shared/call-bridge.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'

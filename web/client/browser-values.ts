@@ -2,7 +2,7 @@
 
 import { createWarning } from '../../src/base/warn.ts'
 import { UsageError } from '../../src/errors.ts'
-import type { TypedValueEvent, TypedValues } from '../../src/node/additions/typed-values.ts'
+import type { TypedValueEvent, TypedValues } from '../../src/node/typed/typed-values.ts'
 import {
   type InputAt,
   type KeyOf,

@@ -36,8 +36,8 @@ export { CallError } from '../../src/libraries/services/errors.ts'
 export { methodOf } from '../../src/libraries/services/remote-proxy.ts'
 export { RepliesError, type SuccessfulReply } from '../../src/libraries/services/replies.ts'
 export { defineService, inferService } from '../../src/libraries/services/service.ts'
-export type { TypedValue, TypedValueEvent } from '../../src/node/additions/typed-values.ts'
-export { type LyreEvent, text } from '../../src/node/reporting/events.ts'
+export { type LyreEvent, text } from '../../src/node/events/events.ts'
+export type { TypedValue, TypedValueEvent } from '../../src/node/typed/typed-values.ts'
 export type {
   BrowserEvents,
   BrowserLyre,

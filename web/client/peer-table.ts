@@ -3,7 +3,7 @@
 
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import type { HeardEvent, LyreEvent } from '../../src/node/reporting/events.ts'
+import type { HeardEvent, LyreEvent } from '../../src/node/events/events.ts'
 import { bytesIn } from '../shared/json-encoding.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 

@@ -2,7 +2,7 @@
 
 import { readableContent } from '../../protocol/services/exact-shouts.ts'
 import { VISITOR_HEADER } from '../../protocol/zre/zre.ts'
-import { text } from '../../src/node/reporting/events.ts'
+import { text } from '../../src/node/events/events.ts'
 import type * as client from '../client/index.ts'
 import type { BrowserLyre, Peer } from '../client/index.ts'
 import { storageKey } from '../client/server-url-and-token.ts'

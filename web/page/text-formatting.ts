@@ -1,6 +1,6 @@
 // Formats names, values and times for display.
 
-import type { NodeCondition } from '../../src/node/status/simulation-timeline.ts'
+import type { NodeCondition } from '../../src/node/tracing/simulation-timeline.ts'
 import { type Format, isDecimal } from '../shared/values.ts'
 import type { ViewNode } from '../shared/view-model.ts'
 

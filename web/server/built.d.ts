@@ -6,7 +6,7 @@ declare module '#built' {
   export const FILES: Readonly<Record<string, string>>
   /** The code of web/client/reload-guard.ts. */
   export const RELOAD_GUARD: string
-  /** The names in src/node/reporting/codes.ts, which has only types. */
+  /** The names in src/node/warnings/codes.ts, which has only types. */
   export const CODES: ReadonlySet<string>
   /** The files of cli/subcommands/dev/injected/, by path. */
   export const DEV_SCRIPTS: Readonly<Record<string, string>>

@@ -5,9 +5,9 @@
 
 import { checkReachable } from '../../src/base/argument-checks.ts'
 import { UsageError } from '../../src/errors.ts'
+import { listen } from '../../src/node/events/library-listeners.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import { listen } from '../../src/node/reporting/library-listeners.ts'
-import type { Moment } from '../../src/node/status/simulation-timeline.ts'
+import type { Moment } from '../../src/node/tracing/simulation-timeline.ts'
 import type { RunResult } from '../shared/view-model.ts'
 import type { ListenOptions, WebOptions, WebServer } from './options.ts'
 import { openServer } from './server.ts'

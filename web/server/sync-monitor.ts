@@ -2,7 +2,7 @@
 // yet as absent.
 
 import type { Lyre } from '../../src/index.ts'
-import { listen } from '../../src/node/reporting/library-listeners.ts'
+import { listen } from '../../src/node/events/library-listeners.ts'
 import type { Answers } from '../shared/view-model.ts'
 
 /**

@@ -4,7 +4,7 @@ import type {
   Moment,
   MomentKind,
   NodeCondition,
-} from '../../src/node/status/simulation-timeline.ts'
+} from '../../src/node/tracing/simulation-timeline.ts'
 import type { Control } from './controls.ts'
 import type { ArchiveRow } from './feeds.ts'
 import type { LinePart, LineQuery, TableChanges, TableCursor } from './values.ts'

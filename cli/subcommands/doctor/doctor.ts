@@ -10,7 +10,7 @@ import {
   type Severity,
   UsageError,
 } from '../../../src/index.ts'
-import { SEVERITIES } from '../../../src/node/status/findings.ts'
+import { SEVERITIES } from '../../../src/node/diagnostics/findings.ts'
 import { asVisitor } from '../../../src/visitors/visitor-headers.ts'
 import {
   type NodeSettings,

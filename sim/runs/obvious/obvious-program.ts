@@ -1,8 +1,8 @@
 // One small program with default options, on one node. It tells the ledger what it does and gets.
 
 import type { Frames } from '../../../protocol/zre/zre.ts'
+import { text } from '../../../src/node/events/events.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
-import { text } from '../../../src/node/reporting/events.ts'
 import type { ProgramAccount, ProgramLedger } from '../../checker/program-ledger.ts'
 import type { Simulation } from '../../simulation.ts'
 import type { Burst, Habits } from './habits.ts'

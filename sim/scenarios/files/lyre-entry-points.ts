@@ -6,10 +6,10 @@ import type { Disk } from '../../../src/host/host.ts'
 import { startAsProgram } from '../../../src/host/system/signal-handling.ts'
 import type * as Main from '../../../src/index.ts'
 import type * as Files from '../../../src/libraries/files/index.ts'
+import { listenerOf } from '../../../src/node/events/library-listeners.ts'
 import { awaitedBy, noteSignal } from '../../../src/node/node-internals.ts'
 import { withVariables } from '../../../src/node/options/environment-options.ts'
 import { readVariable } from '../../../src/node/options/flag-options.ts'
-import { listenerOf } from '../../../src/node/reporting/library-listeners.ts'
 import {
   findKey,
   locationOf,

@@ -1,7 +1,7 @@
 // What a run notices about its programs that fails nothing: warnings, a hint, and real randomness.
 
-import type { WarningEvent } from '../../../src/node/reporting/warning-event.ts'
-import { isUsageWarning } from '../../../src/node/usage-warnings/usage-warnings.ts'
+import { isUsageWarning } from '../../../src/node/advice/usage-warnings.ts'
+import type { WarningEvent } from '../../../src/node/warnings/warning-event.ts'
 import type { ScenarioOutput } from '../plan-and-result-types.ts'
 import { describeRealIo } from '../real-io-detector.ts'
 import { userSite } from '../stack-traces.ts'

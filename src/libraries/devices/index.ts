@@ -4,9 +4,9 @@
  */
 
 import { systemHost } from '../../host/system/index.ts'
-import type { Admitted, OwnerKeys } from '../../node/additions/pairing/admission-owner.ts'
-import type { PairingPlace } from '../../node/additions/pairing/pairing.ts'
 import { Lyre } from '../../node/lyre.ts'
+import type { Admitted, OwnerKeys } from '../../node/pairing/admission-owner.ts'
+import type { PairingPlace } from '../../node/pairing/pairing.ts'
 import { checkReachable } from '../kit.ts'
 import { Devices } from './devices.ts'
 import { type Founded, type InitOptions, initDevicesAt } from './init-devices.ts'

@@ -7,9 +7,9 @@ import { checkInteger } from '../../base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
-import { AdmissionOwner, type OwnerKeys } from '../../node/additions/pairing/admission-owner.ts'
 import { fieldsOfJson } from '../../node/devices/device-key.ts'
 import { checkDeviceName, checkNodes, checkRoles } from '../../node/devices/list-editor.ts'
+import { AdmissionOwner, type OwnerKeys } from '../../node/pairing/admission-owner.ts'
 import { locationOf } from '../../node/security/key-file.ts'
 
 /**

@@ -7,20 +7,20 @@ import { checkInteger, checkSignal, checkText, checkType } from '../../base/argu
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { PairingError, TimeoutError, UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
+import { findDevicePath, readDeviceKey } from '../../node/devices/device-key.ts'
+import { OwnDevice } from '../../node/devices/own-device.ts'
 import {
   AdmissionConversation,
   type PairingSide,
-} from '../../node/additions/pairing/admission-conversation.ts'
-import { type Joining, joinAsDevice } from '../../node/additions/pairing/admission-newcomer.ts'
-import type { Admitted } from '../../node/additions/pairing/admission-owner.ts'
+} from '../../node/pairing/admission-conversation.ts'
+import { type Joining, joinAsDevice } from '../../node/pairing/admission-newcomer.ts'
+import type { Admitted } from '../../node/pairing/admission-owner.ts'
 import {
   createPairingNode,
   NETWORK_OPTIONS,
   type PairingNetwork,
   type PairingPlace,
-} from '../../node/additions/pairing/pairing.ts'
-import { findDevicePath, readDeviceKey } from '../../node/devices/device-key.ts'
-import { OwnDevice } from '../../node/devices/own-device.ts'
+} from '../../node/pairing/pairing.ts'
 import { locationOf, readKeyFile } from '../../node/security/key-file.ts'
 import { type NetworkKey, secretsOf } from '../../node/security/network-key.ts'
 import { Scope } from '../kit.ts'

@@ -8,22 +8,22 @@ import { PairingExchange, RANDOM_BYTES } from '../../../protocol/security/pairin
 import { checkInteger, checkSignal, checkType } from '../../base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { PairingError, TimeoutError, UsageError } from '../../errors.ts'
+import { type Description, deviceNameFrom } from '../../node/devices/list-editor.ts'
 import {
   AdmissionConversation,
   type PairingSide,
-} from '../../node/additions/pairing/admission-conversation.ts'
+} from '../../node/pairing/admission-conversation.ts'
 import {
   AdmissionOwner,
   type Admitted,
   type OwnerKeys,
-} from '../../node/additions/pairing/admission-owner.ts'
+} from '../../node/pairing/admission-owner.ts'
 import {
   createPairingNode,
   NETWORK_OPTIONS,
   type PairingNetwork,
   type PairingPlace,
-} from '../../node/additions/pairing/pairing.ts'
-import { type Description, deviceNameFrom } from '../../node/devices/list-editor.ts'
+} from '../../node/pairing/pairing.ts'
 import { Scope } from '../kit.ts'
 import { type Invitation, idOfInvitation, readInvitation } from './invitation-file.ts'
 

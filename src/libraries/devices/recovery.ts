@@ -15,7 +15,6 @@ import type { SigningPair } from '../../../protocol/devices/signatures.ts'
 import { checkInteger, checkSignal } from '../../base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
-import type { PairingPlace } from '../../node/additions/pairing/pairing.ts'
 import { keyOfDevice } from '../../node/devices/device-gate.ts'
 import {
   findDevicePath,
@@ -28,6 +27,7 @@ import { checkDeviceName } from '../../node/devices/list-editor.ts'
 import { OwnDevice } from '../../node/devices/own-device.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { LyreOptions } from '../../node/options/options.ts'
+import type { PairingPlace } from '../../node/pairing/pairing.ts'
 import { readKeyFile } from '../../node/security/key-file.ts'
 import {
   findLost,

@@ -8,7 +8,7 @@ import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Content } from '../../base/message-content.ts'
 import { UsageError } from '../../errors.ts'
-import type { LyreEvent, ReceivedMessage } from '../reporting/events.ts'
+import type { LyreEvent, ReceivedMessage } from '../events/events.ts'
 import { Channel, type Withdrawal } from './channel.ts'
 import type { SendQueues } from './slow-peers.ts'
 

@@ -13,7 +13,7 @@ import type { NodeClock } from '../../base/node-clock.ts'
 import { ResettableTimer } from '../../base/resettable-timer.ts'
 import type { Channels } from '../channels/channels.ts'
 import { type SendQueues, SlowPeers } from '../channels/slow-peers.ts'
-import type { LyreEvent } from '../reporting/events.ts'
+import type { LyreEvent } from '../events/events.ts'
 
 /** The shortest time between two updates. */
 const INTERVAL_MS = 250

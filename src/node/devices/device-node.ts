@@ -2,7 +2,7 @@
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import { NodeRegistry } from '../../base/node-registry.ts'
-import type { NodePart } from '../lifecycle/node-part.ts'
+import type { NodePart } from '../node-part.ts'
 import type { PublicNode } from '../public-node.ts'
 import type { DeviceContext } from './context.ts'
 import type { DeviceGate } from './device-gate.ts'

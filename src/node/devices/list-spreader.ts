@@ -14,7 +14,7 @@ import {
   type ListReport,
 } from '../../../protocol/devices/list-exchange.ts'
 import { ResettableTimer } from '../../base/resettable-timer.ts'
-import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
+import type { NodePart, PeerChange } from '../node-part.ts'
 import type { PublicNode } from '../public-node.ts'
 import type { DeviceContext } from './context.ts'
 import type { ListSaver } from './list-saver.ts'

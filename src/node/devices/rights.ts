@@ -14,8 +14,8 @@ import {
 } from '../../../protocol/devices/effective-rights.ts'
 import { KEY_ONLY, OWNER, type Right } from '../../../protocol/devices/rights.ts'
 import { NodeRegistry } from '../../base/node-registry.ts'
-import { LOSS_MS } from '../reporting/problems.ts'
-import { type WarningNode, Warnings } from '../reporting/warnings.ts'
+import { LOSS_MS } from '../warnings/problems.ts'
+import { type WarningNode, Warnings } from '../warnings/warnings.ts'
 import type { DeviceGate } from './device-gate.ts'
 
 /**

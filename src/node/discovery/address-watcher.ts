@@ -15,9 +15,9 @@ import { prefixOf } from '../../../protocol/discovery/subnets.ts'
 import { createWarning } from '../../base/warn.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Host, NetworkInterface } from '../../host/host.ts'
-import type { InboxAddress, NodeAddresses } from '../lifecycle/node-addresses.ts'
-import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { InboxAddress, NodeAddresses } from '../node-addresses.ts'
 import type { PortRange } from '../transport/inbox-ports.ts'
+import type { WarningEvent } from '../warnings/warning-event.ts'
 import { failureCodeOf } from './failure-codes.ts'
 import {
   chooseInterfaces,

@@ -1,5 +1,5 @@
 // Discovery by UDP beacons. Each node broadcasts its uuid and the port of its inbox at an interval.
-// This file reports the beacons of other nodes through parts/discovery-methods.ts to
+// This file reports the beacons of other nodes through wiring/discovery-methods.ts to
 // Harmony.handleDiscovered(), which dials them.
 // It connects two parts: BeaconSockets does the I/O, and BeaconMachine has the rules.
 // Spec: beacon.md.
@@ -9,7 +9,7 @@ import { encodeBeacon } from '../../../protocol/discovery/beacon.ts'
 import { type BeaconEffect, BeaconMachine } from '../../../protocol/discovery/beacon-machine.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Address, Host, NetworkInterface } from '../../host/host.ts'
-import type { ChosenInterface, NodeAddresses } from '../lifecycle/node-addresses.ts'
+import type { ChosenInterface, NodeAddresses } from '../node-addresses.ts'
 import type { Membership, OutsiderKind } from '../security/membership.ts'
 import type { BeaconDiagnostics } from './beacon-diagnostics.ts'
 import { BeaconSockets } from './beacon-sockets.ts'

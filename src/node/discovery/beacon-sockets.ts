@@ -11,7 +11,7 @@ import type {
   Host,
   NetworkInterface,
 } from '../../host/host.ts'
-import type { ChosenInterface, InboxAddress } from '../lifecycle/node-addresses.ts'
+import type { ChosenInterface, InboxAddress } from '../node-addresses.ts'
 import type { BeaconDiagnostics, SendFailure } from './beacon-diagnostics.ts'
 import { failureCodeOf } from './failure-codes.ts'
 import { isSame } from './interfaces.ts'

@@ -2,7 +2,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
-import type { NodeAddresses } from '../lifecycle/node-addresses.ts'
+import type { NodeAddresses } from '../node-addresses.ts'
 
 /** A way to find other nodes, and to be found. */
 export interface Discovery {

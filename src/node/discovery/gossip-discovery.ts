@@ -32,7 +32,7 @@ import { NullMechanism, ZMTP_LIMITS, type ZmtpEvent } from '../../../protocol/zm
 import { decodeIdentity, encodeIdentity } from '../../../protocol/zre/zre.ts'
 import { NetworkError } from '../../errors.ts'
 import type { Address, Host, Stream, StreamHandlers } from '../../host/host.ts'
-import type { NodeAddresses } from '../lifecycle/node-addresses.ts'
+import type { NodeAddresses } from '../node-addresses.ts'
 import type { Membership } from '../security/membership.ts'
 import { type ServiceConnection, ServiceConnections } from '../transport/service-connections.ts'
 import type { Discovery, DiscoveryHandlers } from './discovery.ts'

@@ -13,7 +13,7 @@ import { BEACON_MULTICAST, BEACON_MULTICAST_IPV6 } from '../../../protocol/disco
 import { ipv4, networkOf, prefixOf } from '../../../protocol/discovery/subnets.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Host, NetworkInterface } from '../../host/host.ts'
-import type { ChosenInterface } from '../lifecycle/node-addresses.ts'
+import type { ChosenInterface } from '../node-addresses.ts'
 import type { SendFailure } from './beacon-diagnostics.ts'
 
 /**

@@ -19,7 +19,7 @@ import type {
   MulticastDnsSocket,
   NetworkInterface,
 } from '../../host/host.ts'
-import type { InboxAddress, NodeAddresses } from '../lifecycle/node-addresses.ts'
+import type { InboxAddress, NodeAddresses } from '../node-addresses.ts'
 import type { Membership } from '../security/membership.ts'
 import type { Discovery, DiscoveryHandlers } from './discovery.ts'
 import { hasAddress, isSame } from './interfaces.ts'

@@ -2,7 +2,7 @@
 
 import { isScannable } from '../../../protocol/discovery/scan-ranges.ts'
 import { prefixOf } from '../../../protocol/discovery/subnets.ts'
-import type { ChosenInterface } from '../lifecycle/node-addresses.ts'
+import type { ChosenInterface } from '../node-addresses.ts'
 
 /** What to do about a subnet that is too large. */
 export const SCAN_REMEDY =

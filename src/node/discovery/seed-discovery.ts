@@ -9,7 +9,7 @@ import { type Seed, type SeedDiagnostics, Seeds } from '../../../protocol/discov
 import type { SeedOutcome } from '../../../protocol/peers/effects.ts'
 import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Host } from '../../host/host.ts'
-import type { NodeAddresses } from '../lifecycle/node-addresses.ts'
+import type { NodeAddresses } from '../node-addresses.ts'
 import type { Discovery } from './discovery.ts'
 import { lookUp } from './name-lookup.ts'
 

@@ -10,7 +10,7 @@ import { NodeRegistry } from '../../base/node-registry.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { createWarning } from '../../base/warn.ts'
 import type { Clock } from '../../host/host.ts'
-import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { WarningEvent } from '../warnings/warning-event.ts'
 
 /** When to give up waiting for other nodes. */
 export interface FindOptions {

@@ -6,8 +6,8 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { LOG_HEADER } from '../../../protocol/log/log.ts'
 import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
-import type { NodeAddresses } from '../lifecycle/node-addresses.ts'
-import type { PeerChange } from '../lifecycle/node-part.ts'
+import type { NodeAddresses } from '../node-addresses.ts'
+import type { PeerChange } from '../node-part.ts'
 import type { PubSocketSender } from './pub-socket-sender.ts'
 
 /** The node that looks for collectors. */

@@ -1,7 +1,7 @@
 // Logs what handlers and rounds throw. Repeats of an error are counted, so that a loop which fails
 // each time does not push other records out of the log.
 
-import type { Failure } from '../reporting/log-failure.ts'
+import type { Failure } from '../warnings/log-failure.ts'
 import { messageOf } from './log-arguments.ts'
 import type { Recorder } from './recorder.ts'
 

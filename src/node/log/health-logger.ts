@@ -4,7 +4,7 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Host } from '../../host/host.ts'
-import type { Delay } from '../lifecycle/node-part.ts'
+import type { Delay } from '../node-part.ts'
 import type { Recorder } from './recorder.ts'
 
 /** The fields of the log event `status`: the current peers, and counts since the last one. */

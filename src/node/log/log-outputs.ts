@@ -8,7 +8,7 @@ import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log
 import { LogBatchSender, type PeerMessage } from '../../../protocol/log/log-batch-sender.ts'
 import type { LogEntry } from '../../../protocol/log/log-buffers.ts'
 import type { Host } from '../../host/host.ts'
-import type { Problems } from '../reporting/problems.ts'
+import type { Problems } from '../warnings/problems.ts'
 import type { LogChannel } from './log-channel.ts'
 import {
   type LogSenderDiagnostics,

@@ -3,7 +3,7 @@
 // Spec: log.md 8.
 
 import { createWarning } from '../../base/warn.ts'
-import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { WarningEvent } from '../warnings/warning-event.ts'
 import type { LogOutputs } from './log-outputs.ts'
 import type { Recorder } from './recorder.ts'
 

@@ -4,7 +4,7 @@
 import { isUuid } from '../../../protocol/base/bytes.ts'
 import type { LogEventName, LogLevel } from '../../../protocol/log/log.ts'
 import type { PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
-import type { PeerChange } from '../lifecycle/node-part.ts'
+import type { PeerChange } from '../node-part.ts'
 import type { Recorder } from './recorder.ts'
 import { TraceRateLimit } from './trace-rate-limit.ts'
 

@@ -1,7 +1,7 @@
 // Limits how many traces a node reports, because other nodes can cause any number of them.
 
 import type { Trace } from '../../../protocol/peers/effects.ts'
-import type { NodePart } from '../lifecycle/node-part.ts'
+import type { NodePart } from '../node-part.ts'
 
 const TRACES_PER_SECOND = 50
 const SECOND_MS = 1_000

@@ -4,7 +4,7 @@ import type { LogLevel } from '../../../protocol/log/log.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
 import type { OverflowPolicy } from '../../../protocol/peers/options.ts'
 import type { NetworkKey } from '../security/network-key.ts'
-import type { WireEvent } from '../status/wire-reporter.ts'
+import type { WireEvent } from '../tracing/wire-reporter.ts'
 
 /** The options of a node. All have defaults. */
 export interface LyreOptions {

@@ -31,7 +31,7 @@ import { UsageError } from '../../errors.ts'
 import type { Address } from '../../host/host.ts'
 import { refuseKey } from '../security/key-text.ts'
 import { NetworkKey } from '../security/network-key.ts'
-import type { WireEvent } from '../status/wire-reporter.ts'
+import type { WireEvent } from '../tracing/wire-reporter.ts'
 import { checkSubscriptions } from '../values/own-subscriptions.ts'
 import type { LogOptions, LyreLimits, LyreOptions } from './options.ts'
 

@@ -12,7 +12,7 @@ import { SESSION_PROPERTY } from '../../../protocol/zmtp/session-mechanism.ts'
 import type { Mechanism } from '../../../protocol/zmtp/zmtp.ts'
 import { type Headers, PUBLIC_KEY_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Host } from '../../host/host.ts'
-import type { NodePart } from '../lifecycle/node-part.ts'
+import type { NodePart } from '../node-part.ts'
 import type { Gate, Terms } from './gate.ts'
 import { findKey, saveEnd } from './key-file.ts'
 import {

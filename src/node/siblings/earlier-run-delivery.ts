@@ -5,7 +5,7 @@
 import type { LogLevel } from '../../../protocol/log/log.ts'
 import { type Headers, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import type { LyreOptions } from '../options/options.ts'
-import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { WarningEvent } from '../warnings/warning-event.ts'
 
 /** How long a start waits for collectors. */
 const REPORT_MS = 2_000

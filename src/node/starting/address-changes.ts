@@ -2,8 +2,8 @@
 // interface joins the network here.
 
 import type { AddressState, AddressWatcher } from '../discovery/address-watcher.ts'
-import type { Run } from '../lifecycle/run.ts'
 import type { NodeCore } from '../node-core.ts'
+import type { Run } from '../run/run.ts'
 
 /** Harmony starts only once the node has an address to announce to peers. */
 export function startHarmony({ harmony, parts }: NodeCore, at: AddressState): void {

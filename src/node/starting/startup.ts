@@ -3,8 +3,8 @@
 import { onAbort } from '../../base/abort-signals.ts'
 import { UsageError } from '../../errors.ts'
 import { AddressWatcher } from '../discovery/address-watcher.ts'
-import type { Run } from '../lifecycle/run.ts'
 import type { NodeCore } from '../node-core.ts'
+import type { Run } from '../run/run.ts'
 import type { MeshApi } from '../transport/simulation-hooks.ts'
 import { startHarmony } from './address-changes.ts'
 

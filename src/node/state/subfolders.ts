@@ -3,7 +3,7 @@
 import { codeOf } from '../../base/disk-helpers.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk } from '../../host/host.ts'
-import type { VolatileFolders } from '../status/volatile-folders.ts'
+import type { VolatileFolders } from '../health/volatile-folders.ts'
 import type { StateFolder } from './state-folder.ts'
 
 interface NodeWithState {

@@ -12,7 +12,7 @@ import {
 import type { NodeClock } from '../../base/node-clock.ts'
 import { ResettableTimer } from '../../base/resettable-timer.ts'
 import { type SendQueues, SlowPeers } from '../channels/slow-peers.ts'
-import type { LyreEvent } from '../reporting/events.ts'
+import type { LyreEvent } from '../events/events.ts'
 
 /** What the reporter needs of its node. */
 export interface ReporterNode {

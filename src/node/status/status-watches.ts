@@ -13,8 +13,8 @@ import {
   STATUS_CHANNEL,
 } from '../../../protocol/status/status.ts'
 import type { Channel, ChannelMessage } from '../channels/channel.ts'
-import type { LyreEvent } from '../reporting/events.ts'
-import { clockProblems } from './clock-skew.ts'
+import type { LyreEvent } from '../events/events.ts'
+import { clockProblems } from '../health/clock-skew.ts'
 
 /** The status that a peer has reported. */
 export interface PeerStatus {

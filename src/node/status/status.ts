@@ -8,9 +8,9 @@ import type { NodeStatus } from '../../../protocol/status/status.ts'
 import type { Stamp } from '../../base/node-clock.ts'
 import { msSince, type NodeClock, stampOf } from '../../base/node-clock.ts'
 import { LYRE_VERSION } from '../../base/version.ts'
-import type { NodePart } from '../lifecycle/node-part.ts'
-import type { Loss, ProblemEvent, Problems } from '../reporting/problems.ts'
-import type { MetricSource } from './library-metrics.ts'
+import type { MetricSource } from '../metrics/library-metrics.ts'
+import type { NodePart } from '../node-part.ts'
+import type { Loss, ProblemEvent, Problems } from '../warnings/problems.ts'
 
 /** Limits the writes, so that a flood of losses does not wear out the SD card. */
 const SAVE_INTERVAL_MS = 60_000

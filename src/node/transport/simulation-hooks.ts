@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
-import type { LyreEvent } from '../reporting/events.ts'
+import type { LyreEvent } from '../events/events.ts'
 import type { Mesh, MeshHandlers, MeshOptions } from './mesh.ts'
 
 /**

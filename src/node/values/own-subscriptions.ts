@@ -11,7 +11,7 @@ import { VALUE_KEY_BYTES_MAX } from '../../../protocol/values/values.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
 import { warnOfMqttPattern } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
-import type { WarningNode } from '../reporting/warnings.ts'
+import type { WarningNode } from '../warnings/warnings.ts'
 
 /** What the subscriptions need of their node. */
 export interface SubscriptionsNode {

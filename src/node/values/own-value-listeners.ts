@@ -1,7 +1,7 @@
 // Lets a part of Lyre follow the values that its own node sets. Programs have no event for that.
 
 import { decodeValue } from '../../../protocol/values/values.ts'
-import { LibraryListeners } from '../reporting/library-listeners.ts'
+import { LibraryListeners } from '../events/library-listeners.ts'
 import type { OwnChange, OwnValue } from './values.ts'
 
 /** The type under which a node passes an {@link OwnChange} to its library listeners. */

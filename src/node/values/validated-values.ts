@@ -4,7 +4,7 @@ import type { PeerValue } from '../../../protocol/values/peer-values.ts'
 import { isWanted } from '../../../protocol/values/subscriptions.ts'
 import { shown } from '../../base/argument-checks.ts'
 import { UsageError } from '../../errors.ts'
-import type { ValueEvent } from '../reporting/events.ts'
+import type { ValueEvent } from '../events/events.ts'
 import type { KeyValidators } from './key-validators.ts'
 
 type Listener = (event: ValueEvent) => void

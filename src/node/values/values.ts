@@ -28,8 +28,8 @@ import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
 import { SlowPeers } from '../channels/slow-peers.ts'
-import type { LyreEvent, ValueEvent } from '../reporting/events.ts'
-import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { LyreEvent, ValueEvent } from '../events/events.ts'
+import type { WarningEvent } from '../warnings/warning-event.ts'
 import { OwnSubscriptions, type SubscriptionsNode } from './own-subscriptions.ts'
 
 /** A call of set(). */

@@ -6,7 +6,7 @@ import manifest from '../../../package.json' with { type: 'json' }
 import { surveyOf } from '../../../src/fleet/survey/node-summary.ts'
 import { vote } from '../../../src/libraries/leaders/index.ts'
 import { defineService, serve } from '../../../src/libraries/services/index.ts'
-import { Problems } from '../../../src/node/reporting/problems.ts'
+import { Problems } from '../../../src/node/warnings/problems.ts'
 import { callCommand, lyre } from '../../support/command.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'

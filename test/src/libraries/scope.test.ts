@@ -1,7 +1,7 @@
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { Scope } from '../../../src/libraries/scope.ts'
-import { LibraryListeners } from '../../../src/node/reporting/library-listeners.ts'
+import { LibraryListeners } from '../../../src/node/events/library-listeners.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 const wait = (lyre, ms) => new Promise((resolve) => lyre.clock.schedule(ms, resolve))

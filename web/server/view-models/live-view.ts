@@ -16,7 +16,7 @@ import { knownValues, listsOf } from '../../../src/libraries/kit.ts'
 import { hubOf } from '../../../src/libraries/services/call-hub.ts'
 import { type Server, servers, watchServers } from '../../../src/libraries/services/index.ts'
 import { Rights } from '../../../src/node/devices/rights.ts'
-import { listen } from '../../../src/node/reporting/library-listeners.ts'
+import { listen } from '../../../src/node/events/library-listeners.ts'
 import { listenToOwnValues } from '../../../src/node/values/own-value-listeners.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {

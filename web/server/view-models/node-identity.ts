@@ -2,7 +2,7 @@
 
 import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Peer } from '../../../src/index.ts'
-import { ownedId } from '../../../src/node/status/peer-identity.ts'
+import { ownedId } from '../../../src/node/health/peer-identity.ts'
 
 /** What a node is recognized by. */
 export interface Identity {

@@ -1,6 +1,6 @@
 // Keeps the moments of a simulated run, so that the page can go to any of them.
 
-import type { Moment } from '../../../src/node/status/simulation-timeline.ts'
+import type { Moment } from '../../../src/node/tracing/simulation-timeline.ts'
 import {
   BARS,
   concerns,

@@ -5,7 +5,7 @@ import type {
   Moment,
   NodeCondition,
   NodeFacts,
-} from '../../../src/node/status/simulation-timeline.ts'
+} from '../../../src/node/tracing/simulation-timeline.ts'
 import type { ViewDetails, ViewLink, ViewNode } from '../../shared/view-model.ts'
 
 /** The most links drawn in the graph. More would only cover each other. */

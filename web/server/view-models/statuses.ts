@@ -8,8 +8,8 @@ import {
   type StatusWatch,
   UsageError,
 } from '../../../src/index.ts'
-import { listen } from '../../../src/node/reporting/library-listeners.ts'
-import { Problems } from '../../../src/node/reporting/problems.ts'
+import { listen } from '../../../src/node/events/library-listeners.ts'
+import { Problems } from '../../../src/node/warnings/problems.ts'
 import type { NodeStatus, ViewProblem } from '../../shared/view-model.ts'
 import { MISSING } from './missing-node-filter.ts'
 

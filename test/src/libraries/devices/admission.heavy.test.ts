@@ -11,7 +11,7 @@ import {
   type PairingOptions,
   type PairWithOptions,
   pairAt,
-} from '../../../../src/node/additions/pairing/pairing.ts'
+} from '../../../../src/node/pairing/pairing.ts'
 import { findKey } from '../../../../src/node/security/key-file.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
 import { wholeList } from '../../../support/list-patterns.ts'

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap'
 import { hideOwnSecrets } from '../../../../src/base/secret-redaction.ts'
 import { describeError } from '../../../../src/libraries/services/errors.ts'
 import { CallError, defineService, serve, use } from '../../../../src/libraries/services/index.ts'
-import { Warnings } from '../../../../src/node/reporting/warnings.ts'
+import { Warnings } from '../../../../src/node/warnings/warnings.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 const PASSWORD = 'Secr3t!&x'

@@ -3,7 +3,7 @@ import { decodeBeacon, encodeBeacon } from '../../../../protocol/discovery/beaco
 import { NetworkError } from '../../../../src/errors.ts'
 import type { Datagrams, NetworkInterface } from '../../../../src/host/host.ts'
 import { BeaconDiscovery } from '../../../../src/node/discovery/beacon-discovery.ts'
-import type { InboxAddress } from '../../../../src/node/lifecycle/node-addresses.ts'
+import type { InboxAddress } from '../../../../src/node/node-addresses.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { OPEN } from '../../../support/open.ts'
 import { fromHex, loadVectors } from '../../../support/vectors.ts'

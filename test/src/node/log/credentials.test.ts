@@ -7,7 +7,7 @@ import { jsonFor } from '../../../../protocol/log/fields.ts'
 import { Credentials } from '../../../../src/base/credentials.ts'
 import { hideOwnSecrets, withoutOwnSecrets } from '../../../../src/base/secret-redaction.ts'
 import { createLyre, logStream } from '../../../../src/index.ts'
-import { Problems } from '../../../../src/node/reporting/problems.ts'
+import { Problems } from '../../../../src/node/warnings/problems.ts'
 
 const create = (log = {}) => createLyre({ interface: '127.0.0.1', log })
 

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { defineService, serve, use } from '../../../../../src/libraries/services/index.ts'
-import { LibraryListeners } from '../../../../../src/node/reporting/library-listeners.ts'
+import { LibraryListeners } from '../../../../../src/node/events/library-listeners.ts'
 import { memory } from '../../../../support/memory.ts'
 import { proxiesAt, Region } from './region.ts'
 

@@ -2,7 +2,7 @@
 
 import { Simulation } from '../../../../../sim/index.ts'
 import { bridgeMqtt } from '../../../../../src/libraries/mqtt/index.ts'
-import { text } from '../../../../../src/node/reporting/events.ts'
+import { text } from '../../../../../src/node/events/events.ts'
 import { Broker } from '../../../../support/broker.ts'
 
 export class Region {
