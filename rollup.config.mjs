@@ -22,44 +22,39 @@ import {
 
 const { dependencies, peerDependencies, version } = JSON.parse(readFileSync('package.json', 'utf8'))
 
-/**
- * The sources of the entries, by their paths in dist/. Programs may use these paths, so they stay
- * when a source moves.
- */
-const LIBRARIES = {
-  'src/index': 'src/index.ts',
-  'src/services/index': 'src/libraries/services/index.ts',
-  'src/services/files/index': 'src/libraries/files/index.ts',
-  'src/services/feeds/index': 'src/libraries/feeds/index.ts',
-  'src/services/maps/index': 'src/libraries/maps/index.ts',
-  'src/services/leaders/index': 'src/libraries/leaders/index.ts',
-  'src/services/jobs/index': 'src/libraries/jobs/index.ts',
-  'src/services/mqtt/index': 'src/libraries/mqtt/index.ts',
-  'src/devices/index': 'src/libraries/devices/index.ts',
-  'src/zeromq/index': 'src/libraries/zeromq/index.ts',
-  'src/zeromq/v5-compat/index': 'src/libraries/zeromq/v5-compat/index.ts',
-  'src/web/index': 'web/server/index.ts',
-  'web/vite/index': 'web/server/vite/index.ts',
-  'protocol/index': 'protocol/index.ts',
-  'sim/index': 'sim/index.ts',
-}
+/** The path of an entry in dist/ is that of its source. */
+const mirrored = (...paths) => Object.fromEntries(paths.map((path) => [path, `${path}.ts`]))
+
 /** They stand in for a CommonJS package, so programs may also import them by default. */
-const STAND_INS = ['src/zeromq/index', 'src/zeromq/v5-compat/index']
+const STAND_INS = ['src/libraries/zeromq/index', 'src/libraries/zeromq/v5-compat/index']
+const LIBRARIES = mirrored(
+  'src/index',
+  'src/libraries/services/index',
+  'src/libraries/files/index',
+  'src/libraries/feeds/index',
+  'src/libraries/maps/index',
+  'src/libraries/leaders/index',
+  'src/libraries/jobs/index',
+  'src/libraries/mqtt/index',
+  'src/libraries/devices/index',
+  ...STAND_INS,
+  'web/server/index',
+  'web/server/vite/index',
+  'protocol/index',
+  'sim/index',
+)
 /**
  * They import a package of the user, and have to get the copy that the user imports. So they are
  * also built as ES modules.
  */
-const ADAPTERS = {
-  'src/services/documents/yjs': 'src/libraries/documents/yjs.ts',
-  'src/services/documents/automerge': 'src/libraries/documents/automerge.ts',
-}
+const ADAPTERS = mirrored('src/libraries/documents/yjs', 'src/libraries/documents/automerge')
 /**
- * The command, and the file from which threads start. Other copies of Lyre look for it at this
- * path.
+ * The command, and the file from which threads start. These paths are fixed, because installed
+ * machines and other copies of Lyre look for them.
  */
 const PROGRAMS = { 'src/cli/main': 'cli/main.ts', 'sim/thread': 'sim/sweeps/thread-main.ts' }
 /** What the benchmarks measure beside the entries. */
-const MEASURED = { 'sim/run': 'sim/runs/run.ts' }
+const MEASURED = mirrored('sim/runs/run')
 
 /** All other packages are inlined. */
 const EXTERNAL = [
@@ -133,7 +128,7 @@ const declarations = {
   // Some types of the API are not exported on purpose.
   onwarn: (warning) => /private shared type/.test(warning.message) || INPUT.onwarn(warning),
   input: Object.fromEntries(
-    Object.entries({ ...LIBRARIES, ...ADAPTERS, 'web/client/index': 'web/client/index.ts' }).map(
+    Object.entries({ ...LIBRARIES, ...ADAPTERS, ...mirrored('web/client/index') }).map(
       ([name, source]) => [name, `dist-types/${source.replace(/ts$/, 'd.ts')}`],
     ),
   ),

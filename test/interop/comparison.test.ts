@@ -8,7 +8,7 @@ import t from 'tap'
 import { chooseSeeds, playSeeds } from '../support/seeds.ts'
 import { drawScript, Players } from './sockets/scripts.ts'
 
-const LYRE = fileURLToPath(new URL('../../dist/src/zeromq/index.js', import.meta.url))
+const LYRE = fileURLToPath(new URL('../../dist/src/libraries/zeromq/index.js', import.meta.url))
 /** The scripts mostly wait, so several run side by side. */
 const LANE_COUNT = 6
 /** A busy machine can shift a step, but not in the same way so often. */

@@ -18,7 +18,7 @@ const current = {
   ...{ createLyre, defineService, serve, use },
   ...{ offers, publish, updates, openFeed, vote, whileLeader },
 }
-const ENTRIES = ['', 'services/', 'services/files/', 'services/feeds/', 'services/leaders/']
+const ENTRIES = ['lyre', 'lyre/services', 'lyre/files', 'lyre/feeds', 'lyre/leaders']
 const RELEASES = ['oldest', 'newest'] as const
 const VERSIONS = {
   oldest: loadRelease(OLDEST_SUPPORTED_RELEASE),
@@ -33,7 +33,7 @@ interface Box {
 
 function loadRelease(commit: string): typeof current {
   const load = createRequire(`${buildRelease(commit)}/`)
-  return Object.assign({}, ...ENTRIES.map((entry) => load(`./dist/src/${entry}index.js`)))
+  return Object.assign({}, ...ENTRIES.map((entry) => load(entry)))
 }
 
 /** Starts a node of each version, with its functions and a state folder. */

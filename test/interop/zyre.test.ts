@@ -4,7 +4,7 @@
 
 import t, { type Test } from 'tap'
 import { createLyre, type LyreEvent, type LyreOptions, text } from '../../dist/src/index.js'
-import { serveWeb } from '../../dist/src/web/index.js'
+import { serveWeb } from '../../dist/web/server/index.js'
 import { type Child, startChild } from '../support/child.ts'
 import { eventually, Heard } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'

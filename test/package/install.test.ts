@@ -103,7 +103,7 @@ t.test('npm pack leaves out the script that npm would warn of, and restores it',
 t.test('npm install builds again only if a source has changed', async (t) => {
   const folder = temporaryFolder(t)
   // The real build takes long, and the installation from git has already tested it.
-  const build = `node -e "fs.mkdirSync('dist/src/services/documents', { recursive: true }); fs.writeFileSync('dist/src/services/documents/automerge.mjs', '')"`
+  const build = `node -e "fs.mkdirSync('dist/src/libraries/documents', { recursive: true }); fs.writeFileSync('dist/src/libraries/documents/automerge.mjs', '')"`
   write(folder, {
     'package.json': JSON.stringify({ scripts: { build }, devDependencies: {} }),
     'protocol/zre/zre.ts': '',

@@ -28,7 +28,7 @@ ${uses.map((name) => `lyre.every(3_600_000, () => use(lyre, valve).${name}())`).
 /** A program prints what it has got, and the name with which it has created its state. */
 const sourceOf = ({ code, harm, methods, uses }) => `import fs from 'node:fs'
 import { startLyre } from '/opt/lyre/.install/app/current/lyre/dist/src/index.mjs'
-import { defineService, serve, use } from '/opt/lyre/.install/app/current/lyre/dist/src/services/index.mjs'
+import { defineService, serve, use } from '/opt/lyre/.install/app/current/lyre/dist/src/libraries/services/index.mjs'
 const { LIMIT, PIN, LYRE_STATE, LYRE_DEFAULT_NAME } = process.env
 const RUNTIME = '/run/lyre-app@' + LYRE_DEFAULT_NAME.split('/')[1]
 const path = LYRE_STATE + '/born'

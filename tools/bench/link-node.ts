@@ -1,8 +1,10 @@
 /** A node of `npm run bench -- link`. Its argument is a `LyreLinkTask`. */
 
 import { createRequire } from 'node:module'
+import { dirname } from 'node:path'
 import type { Lyre } from 'lyre'
 import { fail, obey, tell } from './contender.ts'
+import { entryIn } from './entries.ts'
 import {
   COMMAND_BYTES,
   COMMAND_INTERVAL_MS,
@@ -22,7 +24,9 @@ interface Motor {
 const task: LyreLinkTask = JSON.parse(process.argv[2] ?? '{}')
 const load = createRequire(task.lyre)
 const { startLyre }: typeof import('lyre') = load(task.lyre)
-const { defineService, serve, use }: typeof import('lyre/services') = load('./services/index.js')
+const { defineService, serve, use }: typeof import('lyre/services') = load(
+  entryIn(dirname(dirname(task.lyre)), './services'),
+)
 const motor = defineService<Motor>('motor')
 
 function stamped(bytes: number): Buffer {

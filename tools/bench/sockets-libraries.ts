@@ -2,8 +2,9 @@
 
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { rivals } from './contender.ts'
+import { entryIn } from './entries.ts'
 import { programPath, RIVALS, ROOT } from './paths.ts'
 import { compile, nameOfLyre } from './trials.ts'
 
@@ -30,7 +31,7 @@ export const SOCKET_RIVALS = new Map<string, () => Library | string>([
  * @throws Error if it has no sockets.
  */
 export function lyreIn(folder: string, name = nameOfLyre(folder)): Library {
-  const entry = resolve(folder, 'src/zeromq/index.js')
+  const entry = entryIn(folder, './zeromq')
   if (!existsSync(entry)) throw new Error(`there is no build of lyre/zeromq in ${folder}`)
   return inJavaScript(name, entry)
 }

@@ -1,6 +1,8 @@
 // The workloads of `lyre sim` in a build. `lyre/sim` does not export them, so they come from a file
 // beside it.
 
+import { existsSync } from 'node:fs'
+
 /** The fields of a verdict that the benchmarks read. */
 interface Verdict {
   readonly verdict: string
@@ -19,5 +21,7 @@ interface Workloads {
 
 /** @param entry the URL of `lyre/sim` in that build. */
 export function loadWorkloads(entry: string): Promise<Workloads> {
-  return import(new URL('run.js', entry).href)
+  // The last release has the second path.
+  const urls = ['runs/run.js', 'run.js'].map((path) => new URL(path, entry))
+  return import(String(urls.find((url) => existsSync(url)) ?? urls[0]))
 }

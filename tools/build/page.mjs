@@ -19,7 +19,7 @@ export function builtPage() {
 
 /** The entry 'lyre' for a bundler with the settings for browsers. See web/client/services.ts. */
 const MAIN_ENTRY = `import { switchToNode } from '../web/client/services.mjs'
-import * as services from './services/index.mjs'
+import * as services from './libraries/services/index.mjs'
 export * from './index.bundler.mjs'
 switchToNode(services)
 `

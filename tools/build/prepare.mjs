@@ -12,7 +12,7 @@ import { join } from 'node:path'
 const SOURCES = ['package.json', 'rollup.config.mjs', 'tsconfig.json', 'tsconfig.build.json']
 const FOLDERS = ['protocol', 'src', 'sim', 'web', 'cli', 'tools/build']
 /** The build writes it last. */
-const BUILT = 'dist/src/services/documents/automerge.mjs'
+const BUILT = 'dist/src/libraries/documents/automerge.mjs'
 
 if (!isInstalled()) {
   console.error('lyre: not built, because the development dependencies are missing')

@@ -21,7 +21,7 @@ const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
  * Matches the adapter files. They import errors from Lyre's main entry point by a relative path,
  * which has to resolve to `lyre`.
  */
-const ADAPTER_FILE = /[\\/]services[\\/]documents[\\/](yjs|automerge)\.mjs$/
+const ADAPTER_FILE = /[\\/]libraries[\\/]documents[\\/](yjs|automerge)\.mjs$/
 const RELATIVE_SCRIPT = /^\.\.?\/.*\.[cm]?js$/
 /** Marks the plugin's own calls of build.resolve(), so that it does not handle them recursively. */
 const ASKED = Symbol('asked')
