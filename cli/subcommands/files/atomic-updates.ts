@@ -6,7 +6,6 @@ import { AnnouncedFacts } from '../../../src/fleet/updater/announced-facts.ts'
 import type { DeployTrials } from '../../../src/fleet/updater/deploy-trials.ts'
 import type { InstalledApp } from '../../../src/fleet/updater/installed-app.ts'
 import type { WatchedUpdates } from '../../../src/fleet/updater/program-monitor.ts'
-import { updateOnce } from '../../../src/fleet/updater/single-fetch.ts'
 import {
   type Offer,
   OfferEndedError,
@@ -51,7 +50,7 @@ export class AtomicUpdates implements WatchedUpdates {
   /** The ids of the versions that are being tried or rolled back. */
   readonly #onTrial = new Set<string>()
 
-  /** @throws UsageError if --watch, --then or --check is given in a network that is not sealed. */
+  /** @throws UsageError if the network is not sealed. */
   constructor(visit: Visit, fetches: Fetches, options: AtomicOptions) {
     const { settings, group, names, accept, variables, trials } = options
     const { to = '', overwrite, max, then, check, probation } = settings
@@ -68,8 +67,7 @@ export class AtomicUpdates implements WatchedUpdates {
     this.#fetches = fetches
     this.#trials = trials
     this.#announced = options.installed && new AnnouncedFacts(options.installed)
-    const follow = settings.watch ? updates : updateOnce
-    this.#updates = follow(visit.lyre, group, {
+    this.#updates = updates(visit.lyre, group, {
       to,
       accept,
       overwrite,

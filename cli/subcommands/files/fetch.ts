@@ -58,7 +58,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--delete', 'remove the files of earlier versions that the new one lacks')
     .option(
       '--atomic',
-      'all or nothing: show a version only when it is complete; with --watch, needs a sealed network',
+      'all or nothing: show a version only when it is complete; needs a sealed network',
     )
     .option(
       '--then <command>',

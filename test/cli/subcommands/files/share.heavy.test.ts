@@ -127,13 +127,11 @@ t.test('the way back to the version that a machine has kept ends with 0', async 
   t.same([await deploy('one'), await deploy('two'), await deploy('one')], [0, 1, 0])
 })
 
-t.test('in an open network, --atomic fetches once, but does not watch', async (t) => {
-  const folder = t.testdir({ app: { main: '1' } })
+t.test('in an open network, --atomic is refused, with or without --watch', async (t) => {
   const node = ['--group', 'G', ...(await network())]
-  const fetch = ['fetch', '--to', join(folder, 'to'), '--atomic', ...node]
-  t.match(await lyre([...fetch, '--watch']), { code: 2, errors: /needs a sealed network/ })
-  callCommand(t, ['share', join(folder, 'app'), ...node])
-  t.match(await lyre(fetch), { code: 0 })
+  const fetch = ['fetch', '--to', t.testdir(), '--atomic', ...node]
+  for (const args of [fetch, [...fetch, '--watch']])
+    t.match(await lyre(args), { code: 2, errors: /--atomic\) needs a sealed network/ })
 })
 
 t.test('--wait ends the wait for a machine that is missing', async (t) => {
