@@ -96,7 +96,7 @@ export type {
   ReportUnsent,
   Unsent,
 } from '../node/run/stop-tasks.ts'
-export { beginsAsPrivateKey } from '../node/security/private-keys.ts'
+export { hasPrivateKey } from '../node/security/private-keys.ts'
 export { meetChannel } from '../node/stopping/young-node-delivery.ts'
 export { checkJsonWrite } from '../node/values/json-writes.ts'
 export {

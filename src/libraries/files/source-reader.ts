@@ -19,7 +19,7 @@ import {
 } from '../../../protocol/files/files.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
 import { leavingLinks } from '../../../protocol/files/symlink-safety.ts'
-import { beginsAsPrivateKey, codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
+import { codeOf, forEachAtOnce, hasPrivateKey, isMissing, UsageError } from '../kit.ts'
 import { listOf } from './display-names.ts'
 import type { FileStore } from './file-store.ts'
 import { type Listing, leaveOut, reasonOf, type SourceEntry } from './source-tree.ts'
@@ -231,7 +231,7 @@ export class SourceReader {
       const content = await store.read(path, offset, size).catch(failed)
       if ('error' in content) return content
       hashes.push(store.hash(content))
-      if (offset === 0) isKey = beginsAsPrivateKey(content)
+      if (offset === 0) isKey = hasPrivateKey(content, path)
       if (isKept) kept = content
       else store.release(content)
       report(content.length)

@@ -1,10 +1,10 @@
-// Recognizes a file with a private key by how it begins, because such files have any name. A
-// program or a manual that only quotes a key does not count.
+// Recognizes a file with a private key by its content, because such files have any name.
 
 import { decodeZ85 } from '../../../protocol/security/certificate.ts'
 import { KEY_BYTES } from '../../../protocol/security/curve.ts'
 import { decodeLeniently } from '../../base/text-encoding.ts'
 import { fieldsOf } from './key-text.ts'
+import { quotesPrivateKey } from './quoted-keys.ts'
 
 /** How much of a file to read. A key may follow a chain of certificates. */
 export const KEY_HEAD_BYTES = 32_768
@@ -21,9 +21,18 @@ const CERTIFICATE_START = /^(metadata|curve|lyre)\s/
 const PASTED_KEY = /^(["'\\]*#.*|[\w+/=\r\n-]+)$/
 /** The key of a device, or an invitation, with which a machine becomes one. */
 const JSON_KEY = /^\{\s*"lyre"\s*:\s*"(device|invitation)"/
+/** Packages quote sample keys in their manuals and tests. */
+const IN_PACKAGE = /(^|[\\/])node_modules[\\/]/
 
 /** @param head at least the first KEY_HEAD_BYTES of a file, or all of a shorter one. */
-export function beginsAsPrivateKey(head: Uint8Array): boolean {
+export function hasPrivateKey(head: Uint8Array, path: string): boolean {
+  if (beginsAsPrivateKey(head)) return true
+  if (head.length >= KEY_HEAD_BYTES || IN_PACKAGE.test(path)) return false
+  const text = decodeLeniently(head)
+  return !text.includes('\0') && quotesPrivateKey(text)
+}
+
+function beginsAsPrivateKey(head: Uint8Array): boolean {
   const textOf = (bytes: number): string => decodeLeniently(head.subarray(0, bytes)).trim()
   const start = textOf(START_BYTES)
   const content = start.replace(COMMENT, '').trimStart()

@@ -6,7 +6,7 @@ import { dirname, join, sep } from 'node:path'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { closeAfter } from '../../../src/base/disk-helpers.ts'
 import { decodeLeniently } from '../../../src/base/text-encoding.ts'
-import { beginsAsPrivateKey, KEY_HEAD_BYTES } from '../../../src/node/security/private-keys.ts'
+import { hasPrivateKey, KEY_HEAD_BYTES } from '../../../src/node/security/private-keys.ts'
 
 /** A state folder has both files, unless its user has deleted one. */
 const STATE_FILES = ['lyre-identity.json', 'lyre-starts.json']
@@ -51,7 +51,7 @@ export class SecretFiles {
     const head = await headOf(real)
     const { keyFile } = this.#own
     const isOwnKey = keyFile !== undefined && (await isSameFile(keyFile, stats))
-    if (isOwnKey || beginsAsPrivateKey(head)) return 'it is a private key'
+    if (isOwnKey || hasPrivateKey(head, real)) return 'it is a private key'
     return LINK_WITH_TOKEN.test(decodeLeniently(head)) ? 'it has the token of a page' : undefined
   }
 

@@ -39,6 +39,12 @@ t.test('a folder with secrets is refused, with their names and both remedies', a
   t.equal((await share(['/app'], { exclude })).files, 5)
 })
 
+t.test('a key inside a text is a secret, except in a package', async (t) => {
+  const json = JSON.stringify({ key: `${PEM}${'A'.repeat(64)}\n-----END PRIVATE KEY-----` })
+  const { share } = await start(t, { 'account.json': json, 'node_modules/a/sample.json': json })
+  await t.rejects(share(['/app']), /secrets: app\/account\.json \(a private key\)\. /)
+})
+
 t.test('a file that is named is meant', async (t) => {
   const { share } = await start(t, { '.env': 'A=1', tls: PEM, main: '' })
   t.equal((await share(['/app/.env', '/app/tls'])).files, 2)
