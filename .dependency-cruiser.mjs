@@ -11,7 +11,7 @@ const ORDER = {
   'protocol/peers/':
     'peer < effects.ts, elections.ts, members.ts, pending-connections.ts < delivery, liveness < dialling < groups.ts, options.ts < peer-machine-state.ts < rules < last-deliveries.ts, sync < harmony.ts',
   'src/':
-    'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project, visitors < fleet, log-store < pipe',
+    'errors.ts + base + host < node < libraries < saved-key-file.ts < create.ts < index.ts < formats, json-lines, project, visitors < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'close-reasons.ts, host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
@@ -39,7 +39,7 @@ const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** The engines of subcommands. They know neither flags nor the terminal. */
 const ENGINES = 'src/fleet/ src/log-store/ src/pipe/'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/create.ts src/host/system/ src/formats/ src/json-lines/ src/visitors/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/create.ts src/saved-key-file.ts src/host/system/ src/formats/ src/json-lines/ src/visitors/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /**
  * Gives the entries to programs that are files, with a simulated machine in place of the real one
@@ -67,7 +67,8 @@ const HELPERS =
   'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/text-encoding.ts src/base/times.ts src/base/version.ts src/base/warn.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
 
 /** What the command and the fleet code need of nodes, and users do not. */
-const UNEXPORTED = 'protocol/status/shared-causes.ts src/libraries/devices/has-devices.ts'
+const UNEXPORTED =
+  'protocol/status/shared-causes.ts src/libraries/devices/has-devices.ts src/saved-key-file.ts'
 
 /** The project file, lines of JSON, formats of downloads and visitors: no part of the API. */
 const SHARED = 'src/project/ src/json-lines/ src/formats/ src/visitors/'
@@ -96,7 +97,7 @@ const IMPORTS_ONLY = {
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
   'cli/': `src/index.ts protocol/base/addresses.ts protocol/base/endpoints.ts protocol/feeds/storage.ts ${NODE_INTERNALS} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/diagnostics/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
-  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${SHOUTS} ${HELPERS} ${SHARED} cli/terminal/`,
+  'cli/shared/': `src/index.ts src/saved-key-file.ts ${TEXT_OPTIONS} ${SHOUTS} ${HELPERS} ${SHARED} cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
 }
@@ -113,7 +114,7 @@ const IMPORTED_ONLY_BY = {
   'protocol/index.ts': 'sim/ web/',
   'src/host/disk/': 'src/host/system/ sim/',
   [SOCKETS]: `${ZEROMQ} sim/`,
-  'src/host/system/': `src/index.ts src/create.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ src/fleet/common/versions.ts src/fleet/laptop/secret-record.ts ${PROGRAM_ENTRIES}`,
+  'src/host/system/': `src/index.ts src/create.ts src/saved-key-file.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ src/fleet/common/versions.ts src/fleet/laptop/secret-record.ts ${PROGRAM_ENTRIES}`,
 }
 
 /**

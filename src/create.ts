@@ -4,7 +4,7 @@
 import { hideOwnSecrets } from './base/secret-redaction.ts'
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
-import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
+import { userVariables } from './host/system/user-key-path.ts'
 import { usageWarningsOf } from './node/advice/usage-warnings.ts'
 import { listenerOf } from './node/events/library-listeners.ts'
 import { Lyre } from './node/lyre.ts'
@@ -15,9 +15,14 @@ import { type KeyPlaces, readUserKey, withMachineKey } from './node/options/mach
 import type { LyreOptions } from './node/options/options.ts'
 import { readKeyFile } from './node/security/key-file.ts'
 import type { NetworkKey } from './node/security/network-key.ts'
+import { savedKeyFile } from './saved-key-file.ts'
 
 /** Where this process finds the key of its machine. */
-export const KEY_PLACES: KeyPlaces = { host: systemHost, variables: userVariables, userKeyFile }
+export const KEY_PLACES: KeyPlaces = {
+  host: systemHost,
+  variables: userVariables,
+  userKeyFile: savedKeyFile,
+}
 
 /**
  * Creates a node. It does nothing on the network until you call start(). Without the option

@@ -11,7 +11,7 @@ import { UsageError } from './errors.ts'
 import type { Disk } from './host/host.ts'
 import { systemHost } from './host/system/index.ts'
 import { LineStream } from './host/system/line-stream.ts'
-import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
+import { userVariables } from './host/system/user-key-path.ts'
 import { Collector, type CollectorOptions, checkLevel } from './node/collector/collector.ts'
 import { LogWatch } from './node/collector/log-watch.ts'
 import { type LogStream, logSink } from './node/log/stream.ts'
@@ -35,6 +35,7 @@ import {
   needsDeviceKey,
   succeed,
 } from './node/security/network-key.ts'
+import { savedKeyFile } from './saved-key-file.ts'
 
 export type { Uuid } from '../protocol/base/bytes.ts'
 export type { Device, Via } from '../protocol/devices/device.ts'
@@ -282,12 +283,12 @@ export function logStream(
 
 /**
  * The key that the command `lyre` uses: that of the variable `LYRE_KEY_FILE`, or else the one that
- * `lyre secure` or `lyre pair --join` saved for this user.
+ * `lyre secure` or `lyre pair --join` saved for this user, or for the one who has run sudo.
  * `createLyre({ networkKey: savedNetworkKey() })`.
  * @throws UsageError if there is none, so that the program never talks in the clear by mistake.
  */
 export function savedNetworkKey(): NetworkKey {
-  const given = readVariable(userVariables, 'LYRE_KEY_FILE') ?? userKeyFile()
+  const given = readVariable(userVariables, 'LYRE_KEY_FILE') ?? savedKeyFile()
   if (given !== undefined) return findKey(systemHost, given)
   throw new UsageError('this user has no home folder: name the file of the key in LYRE_KEY_FILE')
 }

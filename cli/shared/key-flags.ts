@@ -1,8 +1,13 @@
 // The flags of a sealed network, and where the command finds its key.
 
 import type { Command } from 'commander'
-import { looksLikeKey, readNetworkKey, UsageError, userKeyFile } from '../../src/index.ts'
-import { refuseStrayKey, TEXT_OPTIONS } from '../../src/node/options/flag-options.ts'
+import { looksLikeKey, readNetworkKey, UsageError } from '../../src/index.ts'
+import {
+  type Environment,
+  refuseStrayKey,
+  TEXT_OPTIONS,
+} from '../../src/node/options/flag-options.ts'
+import { savedKeyFile } from '../../src/saved-key-file.ts'
 import { type ProjectSettings, withProject } from './project.ts'
 import { NodeFlag, SharedFlag, type Subcommand } from './subcommand.ts'
 
@@ -79,8 +84,8 @@ function findKey(subcommand: Subcommand): void {
   if (open && !isTyped('key')) subcommand.setOptionValue('key', undefined)
   if (open || key !== undefined) return
   const { variables, errors } = subcommand.io
-  const file = userKeyFile(variables)
-  if (file === undefined || !hasKey(file)) {
+  const file = fileWithKey(variables)
+  if (file === undefined) {
     try {
       refuseStrayKey(variables)
     } catch (error) {
@@ -92,9 +97,10 @@ function findKey(subcommand: Subcommand): void {
   errors.write(`lyre: this network is sealed, with the key in ${file}; --open runs without it\n`)
 }
 
-function hasKey(file: string): boolean {
+function fileWithKey(variables: Environment): string | undefined {
   try {
-    return readNetworkKey(file) !== undefined
+    const file = savedKeyFile(variables)
+    return file !== undefined && readNetworkKey(file) !== undefined ? file : undefined
   } catch (error) {
     const { message } = error as Error
     throw new UsageError(`${message}. Repair this key file, or talk in the clear with --open`)

@@ -23,7 +23,7 @@ import { freePort } from './nodes.ts'
 // The person who runs the tests may have a network key, which commands would use. Shells and
 // browsers write to this folder.
 const CONFIG = mkdtempSync(join(tmpdir(), 'lyre-config-'))
-Object.assign(process.env, { XDG_CONFIG_HOME: CONFIG })
+Object.assign(process.env, { XDG_CONFIG_HOME: CONFIG, SUDO_USER: '' })
 process.on('exit', () => rmSync(CONFIG, { recursive: true, force: true, maxRetries: 3 }))
 
 /** The command that `npm test` has built. */

@@ -5,6 +5,7 @@ import { pause } from '../../base/abort-signals.ts'
 import { UsageError } from '../../errors.ts'
 import type { OwnDevice } from '../../node/devices/own-device.ts'
 import type { Lyre } from '../../node/lyre.ts'
+import { refuseBorrowed } from '../../node/security/borrowed-keys.ts'
 import type { SpreadOptions } from './list-propagation.ts'
 
 /** How long to wait for the lock. Each change holds it for two disk syncs. */
@@ -13,7 +14,7 @@ const RETRY_MS_MAX = 200
 
 /**
  * Calls `change` while this process has the lock of the list: at once, if that is free.
- * @throws UsageError if it stays taken; the reason of the signal.
+ * @throws UsageError if it stays taken, or if the list is another user's; the reason of the signal.
  */
 export async function withListLock(
   lyre: Lyre,
@@ -23,6 +24,7 @@ export async function withListLock(
 ): Promise<void> {
   const { clock, host } = lyre
   const { path } = device.folder
+  refuseBorrowed(path)
   const lateAt = clock.now() + WAIT_MS
 
   const claim = (): (() => void) | undefined => {

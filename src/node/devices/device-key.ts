@@ -10,6 +10,7 @@ import {
 } from '../../../protocol/devices/signatures.ts'
 import { UsageError } from '../../errors.ts'
 import type { Ciphers, Storage } from '../../host/host.ts'
+import { refuseBorrowed } from '../security/borrowed-keys.ts'
 import { locationOf } from '../security/key-file.ts'
 
 /** The content of the file. */
@@ -69,6 +70,7 @@ export function writeDeviceKey(
   networkKeyPath?: string,
 ): void {
   const { folder, name } = locationOf(storage, path)
+  refuseBorrowed(path)
   const model = networkKeyPath === undefined ? undefined : locationOf(storage, networkKeyPath)
   const like = model?.folder.realPathOf?.(model.name)
   const pair = { publicKey: toHex(key.publicKey), secretKey: toHex(key.secretKey) }

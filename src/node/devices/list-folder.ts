@@ -10,6 +10,7 @@ import { WireError } from '../../../protocol/base/errors.ts'
 import type { DeviceList } from '../../../protocol/devices/device-list.ts'
 import { type Entry, groupEntries } from '../../../protocol/devices/list-entries.ts'
 import type { Folder, Host } from '../../host/host.ts'
+import { isBorrowed, refuseBorrowed } from '../security/borrowed-keys.ts'
 
 /** What the folder needs of a machine. */
 export type ListMachine = Pick<Host, 'storage' | 'prove' | 'disk'>
@@ -95,6 +96,7 @@ export class ListFolder {
    * @throws UsageError
    */
   write(entries: Iterable<Entry>): void {
+    refuseBorrowed(this.path)
     for (const change of this.#changesOf(entries)) {
       const [name, twin] = twinsOf(change.stem) as [string, string]
       const text = this.#textOf(change.entries)
@@ -115,6 +117,9 @@ export class ListFolder {
    */
   async save(): Promise<void> {
     const changes = this.#changesOf(this.#list.entries.values())
+    if (changes.length === 0 && isBorrowed(this.path)) return
+    refuseBorrowed(this.path)
+
     for (const change of changes) {
       const [name, twin] = twinsOf(change.stem) as [string, string]
       await this.#writeSoon(name, change)

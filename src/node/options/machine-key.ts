@@ -26,7 +26,7 @@ const WAYS_TO_OPEN = 'networkKey: false, --open or LYRE_OPEN=1'
 export interface KeyPlaces {
   readonly host: Pick<Host, 'storage' | 'clock'>
   readonly variables: Environment
-  /** The path at which `lyre secure` saves the key. Undefined without a home folder. */
+  /** The file of `lyre secure` that nodes read. Undefined without a home folder. */
   readonly userKeyFile: () => string | undefined
 }
 
@@ -74,8 +74,8 @@ export function withMachineKey(
  * @throws UsageError if it cannot be read, as under `node --permission`.
  */
 export function readUserKey({ host, userKeyFile }: KeyPlaces): NetworkKey | undefined {
-  const file = userKeyFile()
   try {
+    const file = userKeyFile()
     return file === undefined ? undefined : readKeyFile(host, file)
   } catch (error) {
     const { message, cause } = error as Error

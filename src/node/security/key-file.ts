@@ -3,6 +3,7 @@
 
 import { UsageError } from '../../errors.ts'
 import type { Folder, Host, Storage } from '../../host/host.ts'
+import { refuseBorrowed } from './borrowed-keys.ts'
 import { fieldsOf, looksLikeKey, refuseKey } from './key-text.ts'
 import { formatPublic, NetworkKey, secretsOf, withoutFormer } from './network-key.ts'
 
@@ -92,6 +93,7 @@ export function saveEnd({ storage }: Machine, key: NetworkKey): void {
 export function writeKeyFile(storage: Storage, path: string, key: NetworkKey): void {
   const { folder, name } = locationOf(storage, path)
   if (!(key instanceof NetworkKey)) throw new UsageError('key has to be a NetworkKey')
+  refuseBorrowed(path)
   const base = name.endsWith(SECRET) ? name.slice(0, -SECRET.length) : name
   const isPair = isCertificate(folder, base + SECRET) && isCertificate(folder, base)
   const isPublic = isPair && !hasSecret(folder.read(base))

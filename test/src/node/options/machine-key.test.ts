@@ -15,7 +15,14 @@ import { newFolder } from '../../../support/folders.ts'
 
 const KEY = await createNetworkKey()
 const LOCAL = { interface: '127.0.0.1', beacon: false }
-const NAMES = ['XDG_CONFIG_HOME', 'LYRE_KEY_FILE', 'LYRE_OPEN', 'LYRE_KEY', 'LYRE_DEV_NETWORK']
+const NAMES = [
+  'XDG_CONFIG_HOME',
+  'LYRE_KEY_FILE',
+  'LYRE_OPEN',
+  'LYRE_KEY',
+  'LYRE_DEV_NETWORK',
+  'SUDO_USER',
+]
 
 /** Gives the process a new home folder. */
 function setUp(t, { hasKey = true, ...variables } = {}) {
