@@ -1,12 +1,16 @@
 // Removes the fields that a validator strips, so that they never leave the process. The validator's
 // output cannot be sent instead, because the receiver validates too, and would transform it twice.
 // Standard Schema does not say what it strips, so the search tries the data without each field,
-// and with a foreign value in it, which only a validator that ignores the field lets pass.
+// and with a foreign value in it, which only a validator that ignores the field lets pass. If
+// the outputs cannot be compared, it watches which fields the validator reads instead.
 
 import { copyData, hasPlainFields, isCollection, OMITTED } from '../../protocol/base/data-copies.ts'
-import { isObject, type Path, tagOf } from '../../protocol/base/plain-data.ts'
+import { hasMembers, isObject, tagOf } from '../../protocol/base/plain-data.ts'
+import { type Field, FieldWatch, type IsKept } from './field-watch.ts'
 import { isSameOutput } from './same-output.ts'
-import { isPromise } from './standard-schema.ts'
+import { isPromise, type StandardSchema } from './standard-schema.ts'
+
+export type { IsKept }
 
 /** Valid data, ready to be sent. */
 export interface Stripped {
@@ -18,10 +22,9 @@ export interface Stripped {
   readonly isChanged: boolean
 }
 
-/** Says that a field has to stay, even if the validator strips it. */
-export type IsKept = (path: Path, value: unknown) => boolean
-
 export interface StripOptions {
+  /** The validator that `validate` runs. */
+  readonly schema?: StandardSchema | undefined
   readonly isKept?: IsKept | undefined
   /**
    * Whether the validator decides what others may see, as that of a result does. Then a field that
@@ -31,9 +34,7 @@ export interface StripOptions {
 }
 
 /** A field that the validator's output does not show. */
-interface Suspect {
-  readonly holder: object
-  readonly key: string
+interface Suspect extends Field {
   /** Fields of one kind, such as a column of all rows, mostly share their fate. */
   readonly kind: string
 }
@@ -87,10 +88,11 @@ export function withoutStripped(
 }
 
 /** The validator gets only copies, because some delete fields in place, or fill in defaults. */
-function* strip(value: unknown, { isKept, isFilter }: StripOptions): Search<Stripped> {
+function* strip(value: unknown, options: StripOptions): Search<Stripped> {
+  const { isKept, isFilter } = options
   const output = yield copyData(value)
-  const { suspects, size } = findSuspects(value, output, isKept)
-  const removed: Suspect[][] = []
+  const { suspects, size, hasInstance } = findSuspects(value, output, isKept)
+  const removed: Field[][] = []
   const result = (): Stripped => {
     const isChanged = removed.length > 0
     return { sent: isChanged ? replaced(value, removed.flat(), OMITTED) : value, output, isChanged }
@@ -98,7 +100,7 @@ function* strip(value: unknown, { isKept, isFilter }: StripOptions): Search<Stri
 
   const isOutput = (other: unknown): boolean => isSameOutput(output, output, other)
 
-  function* areNeedless(fields: Suspect[]): Search<boolean> {
+  function* areNeedless(fields: Field[]): Search<boolean> {
     try {
       const without = yield replaced(value, fields.concat(...removed), OMITTED)
       if (isFilter && isOutput(without)) return true
@@ -118,7 +120,22 @@ function* strip(value: unknown, { isKept, isFilter }: StripOptions): Search<Stri
     return isNeedless
   }
 
-  if (suspects.length === 0 || (yield* tryRemoving(suspects))) return result()
+  function* areComparable(): Search<boolean> {
+    try {
+      const again = yield copyData(value)
+      return isSameOutput(output, again, again)
+    } catch {
+      return false
+    }
+  }
+
+  if (suspects.length === 0 ? !hasInstance : yield* tryRemoving(suspects)) return result()
+
+  if (suspects.length === 0 || !(yield* areComparable())) {
+    const unread = yield* findUnread(value, options)
+    if (unread.length > 0) removed.push(unread)
+    return result()
+  }
 
   // A transformation reads fields that its output lacks, so try each kind, and then its parts.
   const parts = byKind(suspects)
@@ -132,16 +149,35 @@ function* strip(value: unknown, { isKept, isFilter }: StripOptions): Search<Stri
   return result()
 }
 
-/** @returns also the number of values in the data. */
+/** The stripped fields of a validator whose output may have hidden state. */
+function* findUnread(value: unknown, { schema, isKept }: StripOptions): Search<Field[]> {
+  if (schema === undefined) return []
+  try {
+    const watch = new FieldWatch(schema, value)
+    yield watch.input
+    const fields = watch.strippedFields(isKept)
+    // The receiver has to accept what is left.
+    if (fields.length > 0) yield replaced(value, fields, OMITTED)
+    return fields
+  } catch {
+    return []
+  }
+}
+
+/**
+ * @returns also the number of values in the data, and whether one of its objects has become an
+ *   instance with other values. A class may have a field of the same name as a stripped one.
+ */
 function findSuspects(
   data: unknown,
   output: unknown,
   isKept: IsKept | undefined,
-): { suspects: Suspect[]; size: number } {
+): { suspects: Suspect[]; size: number; hasInstance: boolean } {
   const differing: Suspect[] = []
   const missingKinds = new Set<string>()
   const path: (string | number)[] = []
   let size = 0
+  let hasInstance = false
 
   const visitAt = (key: string | number, value: unknown, shown: unknown): void => {
     size++
@@ -158,6 +194,7 @@ function findSuspects(
     } else if (hasPlainFields(value)) {
       for (const [key, field] of Object.entries(value)) {
         const shownField = fieldOf(shown, key)
+        hasInstance ||= !Object.is(field, shownField) && isObject(shown) && hasMembers(shown)
         if (!isShownAs(field, shownField) && !isKept?.([...path, key], field)) {
           const kind = `${path.length} ${key}`
           differing.push({ holder: value, key, kind })
@@ -170,7 +207,7 @@ function findSuspects(
 
   visit(data, output)
   // If the output has a field in all its places, the validator has only converted it.
-  return { suspects: differing.filter(({ kind }) => missingKinds.has(kind)), size }
+  return { suspects: differing.filter(({ kind }) => missingKinds.has(kind)), size, hasInstance }
 }
 
 const MISSING = Symbol('missing')
@@ -199,7 +236,7 @@ function byKind(suspects: readonly Suspect[]): Suspect[][] {
   return [...kinds.values()].sort((one, other) => other.length - one.length)
 }
 
-function replaced(value: unknown, fields: readonly Suspect[], replacement: unknown): unknown {
+function replaced(value: unknown, fields: readonly Field[], replacement: unknown): unknown {
   const keys = new Map<object, Set<string>>()
   for (const { holder, key } of fields) keys.set(holder, (keys.get(holder) ?? new Set()).add(key))
   return copyData(value, (holder, key, field) => (keys.get(holder)?.has(key) ? replacement : field))

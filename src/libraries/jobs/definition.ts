@@ -111,9 +111,10 @@ export function toValidPayload(
   part: Part,
   value: unknown,
 ): string | PromiseLike<string> {
-  if (queue[part] === undefined) return toPayload(queue, part, value)
-  const isFilter = part === 'result'
-  const valid = withoutStripped(value, (tried) => validate(queue, part, tried), { isFilter })
+  const schema = queue[part]
+  if (schema === undefined) return toPayload(queue, part, value)
+  const options = { schema, isFilter: part === 'result' }
+  const valid = withoutStripped(value, (tried) => validate(queue, part, tried), options)
   if (!isPromise(valid)) return toPayload(queue, part, valid.sent)
   return valid.then(({ sent }) => toPayload(queue, part, sent))
 }

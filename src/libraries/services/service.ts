@@ -144,7 +144,7 @@ export function strip(
   if (schema === undefined || !isObject(value))
     return { sent: value, output: value, isChanged: false }
   const isFilter = code === 'result'
-  return withoutStripped(value, (tried) => validate(schema, tried, code), { isFilter })
+  return withoutStripped(value, (tried) => validate(schema, tried, code), { schema, isFilter })
 }
 
 /**

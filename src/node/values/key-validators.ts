@@ -200,7 +200,7 @@ export class KeyValidators {
       if (isPromise(valid.value)) throw new UsageError(`the validator of ${key} gives a promise`)
       return valid.value
     }
-    return withoutStripped(value, outputOf, { isKept }) as Stripped
+    return withoutStripped(value, outputOf, { schema: this.schemaOf(key), isKept }) as Stripped
   }
 
   #unnamed(key: unknown): string {
