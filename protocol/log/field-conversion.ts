@@ -1,9 +1,10 @@
 // Converts any value of a program to a tree that JSON can hold: literals, strings, and branches
 // with more parts. It reads lazily, so a huge value costs little. It never throws, whatever the
 // getters and proxies of the program do.
-// Spec: log.md 4.4, 5.10 and 5.11.
+// Spec: log.md 4.4, and 5.10 to 5.12.
 
 import { fromUtf8 } from '../base/bytes.ts'
+import { hasMachinery } from '../base/machinery.ts'
 
 /** Limits for fields: bytes of JSON, number of values, and depth (log.md 4.3). */
 export const LOG_FIELDS_BYTES_MAX = 16_384
@@ -27,6 +28,8 @@ export interface Hide {
   readonly field?: (key: string, value: unknown) => unknown
   /** The same for an item of a list, which may follow the name of its header. */
   readonly item?: (previous: unknown, value: unknown) => unknown
+  /** The stricter rules for all that is inside of an error. */
+  readonly forError?: (() => Hide) | undefined
 }
 
 type Entry = readonly [key: string, value: unknown]
@@ -90,13 +93,16 @@ function readPart(value: unknown, path: Path): Part {
 }
 
 /** @param source the value before its toJSON(). */
-function convert(value: unknown, source: unknown, { parents, known, hide }: Path): Part {
+function convert(value: unknown, source: unknown, path: Path): Part {
   if (value === undefined || value === null) return tagOf(source) === 'Date' ? String(source) : null
   if (typeof value === 'string' || typeof value === 'boolean') return value
   if (typeof value === 'number') return Number.isFinite(value) ? value : String(value)
   if (typeof value === 'function') return `[function ${value.name}]`
   if (typeof value !== 'object') return String(value)
+
+  const { parents, known } = path
   if (parents.includes(source as object)) return '[circular]'
+  const hide = (looksLikeError(value) ? path.hide?.forError?.() : undefined) ?? path.hide
   const contents = known.get(value) ?? contentsOf(value, hide)
   known.set(value, contents)
   if (typeof contents === 'string') return contents
@@ -118,6 +124,11 @@ function hasToJson(value: unknown): value is { toJSON(): unknown } {
 
 function isError(value: unknown): value is Error {
   return value instanceof Error || tagOf(value) === 'Error'
+}
+
+/** A logger such as pino hands over its errors as plain objects. */
+function looksLikeError(value: object): boolean {
+  return isError(value) || Object.hasOwn(value, 'stack')
 }
 
 /**
@@ -171,9 +182,17 @@ function contentsOfError(error: Error, hide: Hide | undefined): Contents {
   const own: object = Object(hasToJson(error) ? attempt(() => error.toJSON()) : error)
   const isList = Array.isArray(own) || own instanceof String
   const keys = isList ? [] : Object.keys(own).filter((key) => !ERROR_KEYS.includes(key))
-  const entries = [...entriesOf(error, ERROR_KEYS), ...entriesOf(own, keys)]
+  const isDetail = ([key, value]: Entry): boolean => {
+    // The toJSON() of axios turns machinery into plain data, so the error's own field counts too.
+    const isCopy = own !== error && typeof value === 'object'
+    return !hasMachinery(value) && !(isCopy && hasMachinery(attempt(() => Reflect.get(error, key))))
+  }
+  const all = [...entriesOf(error, ERROR_KEYS), ...entriesOf(own, keys)]
+  const entries = all.filter(isDetail)
+  const count = ERROR_KEYS.length + keys.length - (all.length - entries.length)
+
   const summary = attempt(() => `${error.name}: ${error.message} ${ELLIPSIS}`) as string
-  return objectOf(entries, ERROR_KEYS.length + keys.length, hide?.(summary) ?? summary, hide)
+  return objectOf(entries, count, hide?.(summary) ?? summary, hide)
 }
 
 /** An object if all keys are strings, or else a list of pairs. */

@@ -1,8 +1,11 @@
 // Masks credentials in their well-known places: the values of fields with the usual names, also
-// where a text has such a field, and the password of a URL.
+// where a text has such a field, the password of a URL, and in an error also its query.
 // Spec: log.md 5.11.
 
+import { NodeRegistry } from './node-registry.ts'
+import { endsInSecretWord } from './secret-names.ts'
 import { isOwnSecretName } from './secret-redaction.ts'
+import { replaceQueryValues } from './url-queries.ts'
 
 export const MASK = '[hidden]'
 
@@ -22,6 +25,7 @@ const FIELDS = [
   ...HEADERS,
   'cookies',
   'password',
+  'pass',
   'passwd',
   'passphrase',
   'token',
@@ -40,6 +44,7 @@ const FIELDS = [
 ]
 /** The HTTP client of Node.js takes `user:password` as this option. */
 const LOGIN = 'auth'
+const LOGINS = [LOGIN]
 
 const URL_PASSWORD = /(:\/\/[^\s/:"[]{0,256}:)(?!\d*[/?#])([^\s"]{1,512}?)(?=@(?![^\s"/]{0,512}@))/g
 /** A string in quotes. A cut text lacks the closing one. */
@@ -70,7 +75,7 @@ const FORMS: readonly Form[] = [
     between: `(?:["']?: ?|' => )`,
     value: String.raw`${STRING}|\[[^\]]*\]?|\d+`,
   },
-  { names: [LOGIN], before: BEFORE_KEY, between: `"?: ?`, value: `(?=["'][^"':]*:)${STRING}` },
+  { names: LOGINS, before: BEFORE_KEY, between: `"?: ?`, value: `(?=["'][^"':]*:)${STRING}` },
   // A list such as `rawHeaders`, as Node.js prints it.
   { names: HEADERS, before: "'", between: String.raw`',\s+`, value: `(?=')${STRING}` },
   // JSON in a string of JSON.
@@ -89,15 +94,30 @@ const FORMS: readonly Form[] = [
   },
 ]
 
+/** A form, ready for a search. */
+interface Search {
+  readonly names: readonly string[]
+  /** Finds a name that ends in one of `names`, and captures all of it. */
+  readonly name: RegExp
+  readonly value: RegExp
+}
+
+/** Created at the first use, because most programs log nothing. */
+let searches: readonly Search[] | undefined
+
+export const CREDENTIALS = new NodeRegistry<Credentials>()
+
 export class Credentials {
-  readonly #fields: ReadonlySet<string>
-  /** Created at the first use, because most nodes log nothing. */
-  #patterns: readonly RegExp[] | undefined
+  readonly #readable: ReadonlySet<string>
+
+  /** The rules of a node, or the default ones if `node` is none. */
+  static of(node: unknown): Credentials {
+    return CREDENTIALS.get(node) ?? new Credentials()
+  }
 
   /** @param readable the names of fields that are not to be masked. */
   constructor(readable: readonly string[] = []) {
-    const kept = readable.map(plainName)
-    this.#fields = new Set(FIELDS.filter((name) => !kept.includes(name)))
+    this.#readable = new Set(readable.map(plainName))
   }
 
   /** The value of a field, or its mask. A value that only says whether there is one stays. */
@@ -105,35 +125,79 @@ export class Credentials {
     if (value === null || value === undefined || value === '' || typeof value === 'boolean')
       return value
     const isLogin = name === LOGIN && typeof value === 'string' && value.includes(':')
-    const isMasked = this.#fields.has(isLogin ? 'password' : plainName(name))
-    return isMasked && !isOwnSecretName(value) ? MASK : value
+    return this.#isAmong(isLogin ? LOGINS : FIELDS, name) && !isOwnSecretName(value) ? MASK : value
   }
 
   /** Whether the next item of a list is a credential, as in `rawHeaders`. */
   isHeader(name: string): boolean {
-    return this.#fields.has(plainName(name)) && HEADERS.includes(plainName(name))
+    return this.#isAmong(HEADERS, name)
   }
 
   maskText(text: string): string {
     if (!text.includes(':') && !text.includes('=')) return text
-    this.#patterns ??= [URL_PASSWORD, ...FORMS.flatMap((form) => this.#patternOf(form) ?? [])]
-    return this.#patterns.reduce((rest, pattern) => rest.replace(pattern, maskMatch), text)
+    searches ??= FORMS.map(searchOf)
+    return searches.reduce(
+      (rest, search) => this.#maskForm(rest, search),
+      text.replace(URL_PASSWORD, (_, start: string, value: string) => start + maskOf(value)),
+    )
   }
 
-  #patternOf({ names, before, between, value }: Form): RegExp | undefined {
-    const masked = names.filter((name) => this.#fields.has(name === LOGIN ? 'password' : name))
-    if (masked.length === 0) return undefined
-    const name = masked.map((plain) => [...plain].join('[-_]?')).join('|')
-    // The name comes first, because looking back from each character would be slow.
-    return RegExp(`((?:${name})(?<=(?:${before})(?:${name}))${between})(${value})`, 'gi')
+  /** Like maskText(), and also masks the values in the query of a URL. */
+  maskErrorText(text: string): string {
+    return replaceQueryValues(this.maskText(text), (name, value) =>
+      this.#readable.has(plainName(name)) ? value : maskOf(value),
+    )
+  }
+
+  #maskForm(text: string, { names, name, value }: Search): string {
+    let masked = ''
+    let copiedLength = 0
+    name.lastIndex = 0
+    for (let found = name.exec(text); found !== null; found = name.exec(text)) {
+      if (!this.#isAmong(names, found[1] as string)) continue
+      value.lastIndex = name.lastIndex
+      const [given] = value.exec(text) ?? []
+      if (given === undefined) continue
+
+      masked += text.slice(copiedLength, name.lastIndex) + maskOf(given)
+      copiedLength = value.lastIndex
+      name.lastIndex = copiedLength
+    }
+    return masked + text.slice(copiedLength)
+  }
+
+  #isAmong(names: readonly string[], name: string): boolean {
+    const plain = plainName(name)
+    if (!names.includes(plain) && !(endsInSecretWord(name) && takesAnyName(names, name)))
+      return false
+    return !this.#readable.has(plain === LOGIN ? 'password' : plain)
   }
 }
 
-function maskMatch(match: string, start: string, value: string): string {
+/**
+ * A word in a list or a sentence counts only if it looks like a header, unlike `reset-password`.
+ */
+function takesAnyName(names: readonly string[], name: string): boolean {
+  return names === FIELDS || (names === HEADERS && /^x-/i.test(name))
+}
+
+function searchOf({ names, before, between, value }: Form): Search {
+  const endings = names === HEADERS ? FIELDS : names
+  const ending = endings.map((plain) => [...plain].join('[-_]?')).join('|')
+  return {
+    names,
+    // The ending comes first, because looking back from each character would be slow.
+    name: RegExp(String.raw`(?:${ending})(?<=(?:${before})([\w-]{1,128}?))${between}`, 'gi'),
+    value: RegExp(value, 'iy'),
+  }
+}
+
+/** A mask in the quotes of a value, unless that is empty or hidden already. */
+function maskOf(value: string): string {
   const quote = /^["']/.exec(value)?.[0] ?? ''
   const content = quote === '' ? value : value.slice(1).replace(/["']$/, '')
-  const isHidden = content === '' || /^\[hidden[\]:]/.test(content) || isOwnSecretName(content)
-  return isHidden ? match : start + quote + MASK + quote
+  const isHidden = content === '' || /^\[hidden([\]:]|$)/.test(content) || isOwnSecretName(content)
+  return isHidden ? value : quote + MASK + quote
 }
 
 function plainName(name: string): string {

@@ -2,6 +2,9 @@
 // and errors repeat arguments. Secrets have no fixed prefix, so this is a heuristic: they look
 // random, while names and paths are made of words.
 
+import { dropOldest } from './bounded-cache.ts'
+import { isSecretVariable } from './secret-names.ts'
+
 const HIDDEN = '[hidden: may be a secret]'
 
 /** Matches a secret that follows a label such as `token=` or `Bearer`. */
@@ -42,8 +45,8 @@ const NOISE_MIN = { anywhere: 13, alone: 7, token: 2 }
 const VALUE_LENGTH_MIN = 6
 /** An installed program finds the names of its secrets here, with commas between them. */
 export const SECRETS_VARIABLE = 'LYRE_SECRETS'
-/** The names of the variables that are secrets even if no project file says so. */
-const SECRET_NAME = /(^|_)(TOKEN|SECRET|PASSWORD|API_KEY)$/i
+/** How many values of one variable are hidden, because a program may renew a token each hour. */
+const VALUES_MAX = 4
 const GUESSED_LENGTH_MIN = 8
 /**
  * An absolute path, one that begins with `.` or `~`, or a relative one to a file with an ending.
@@ -52,12 +55,14 @@ const PATH = /^((~|\.{0,2}|[A-Za-z]:)[\\/][^+=]*|[\w.-]+([\\/][\w.-]+)+\.\w+)$/
 /** A constant that callers compare, such as `sensor-not-ready`. */
 const ORDINARY_CODE = /^[\p{L}_-]+$/u
 
+type Variables = Readonly<Record<string, string | undefined>>
 type Variable = readonly [name: string, value: string]
 type Hide = (text: string, kind?: 'code') => string
 
-/** A function, so that the bundle of a page, which has no such secrets, lacks hideValues(). */
-let ownHider: Hide | undefined
-let ownNames: readonly string[] = []
+/**
+ * Set by the first node, so that the bundle of a page, which has no such secrets, lacks the class.
+ */
+let own: OwnSecrets | undefined
 /** Variables belong to the process, so a name stays readable once any node has listed it. */
 const readableNames = /* @__PURE__ */ new Set<string>()
 
@@ -66,28 +71,71 @@ const readableNames = /* @__PURE__ */ new Set<string>()
  * names, and those with the usual names.
  * @param readable variables that are no secrets despite their names.
  */
-export function hideOwnSecrets(
-  variables: Readonly<Record<string, string | undefined>>,
-  readable: readonly string[] = [],
-): void {
-  for (const name of readable) readableNames.add(name)
-  const named = variables[SECRETS_VARIABLE]?.match(/[^\s,]+/g) ?? []
-  const guessed = Object.keys(variables).filter(
-    (name) => SECRET_NAME.test(name) && !readableNames.has(name) && maybeSecret(variables[name]),
-  )
-  ownNames = [...new Set([...named, ...guessed])]
-  const secrets = ownNames.map((name): Variable => [name, variables[name] ?? ''])
-  ownHider = secrets.length > 0 ? hiderOf(secrets) : undefined
+export function hideOwnSecrets(variables: Variables, readable: readonly string[] = []): void {
+  if (own?.variables !== variables) own = new OwnSecrets(variables)
+  for (const name of readable) {
+    if (!readableNames.has(name)) own.forget(name)
+    readableNames.add(name)
+  }
+  own.read()
+}
+
+/** Finds the secrets that the program has loaded in the meantime, as with dotenv. */
+export function rereadOwnSecrets(): void {
+  own?.read()
+}
+
+/** A value stays secret when the program deletes or replaces its variable. */
+class OwnSecrets {
+  readonly variables: Variables
+  /** The values of each name, oldest first. */
+  readonly values = new Map<string, Set<string>>()
+  #hide: Hide | undefined
+
+  constructor(variables: Variables) {
+    this.variables = variables
+  }
+
+  read(): void {
+    const { variables } = this
+    for (const name of variables[SECRETS_VARIABLE]?.match(/[^\s,]+/g) ?? [])
+      this.#add(name, variables[name] ?? '')
+    // For the variables of a process, this takes half the time of Object.keys().
+    for (const name of Object.getOwnPropertyNames(variables)) {
+      const value = isSecretVariable(name) && !readableNames.has(name) ? variables[name] : undefined
+      if (value !== undefined && maybeSecret(value)) this.#add(name, value)
+    }
+  }
+
+  forget(name: string): void {
+    if (this.values.delete(name)) this.#hide = undefined
+  }
+
+  hide(text: string, kind?: 'code'): string {
+    if (this.values.size === 0) return text
+    this.#hide ??= hiderOf(
+      [...this.values].flatMap(([name, all]) => [...all].map((value): Variable => [name, value])),
+    )
+    return this.#hide(text, kind)
+  }
+
+  #add(name: string, value: string): void {
+    const values = this.values.get(name) ?? new Set<string>()
+    if (values.has(value)) return
+    this.values.set(name, values.add(value))
+    dropOldest(values, VALUES_MAX)
+    this.#hide = undefined
+  }
 }
 
 /** A secret in base64 can begin with a slash, too. */
-function maybeSecret(value = ''): boolean {
+function maybeSecret(value: string): boolean {
   return value.length >= GUESSED_LENGTH_MIN && (!PATH.test(value) || isRandom(value))
 }
 
 /** Whether a value is the `$NAME` that has replaced a secret of this process. */
 export function isOwnSecretName(value: unknown): boolean {
-  return ownNames.some((name) => value === `$${name}`)
+  return typeof value === 'string' && value[0] === '$' && own?.values.has(value.slice(1)) === true
 }
 
 /**
@@ -97,7 +145,13 @@ export function isOwnSecretName(value: unknown): boolean {
  *   word, such as the user name `sensor`.
  */
 export function withoutOwnSecrets(text: string, kind?: 'code'): string {
-  return ownHider?.(text, kind) ?? text
+  rereadOwnSecrets()
+  return withoutKnownSecrets(text, kind)
+}
+
+/** Like withoutOwnSecrets(), but without reading the variables, which takes microseconds. */
+export function withoutKnownSecrets(text: string, kind?: 'code'): string {
+  return own?.hide(text, kind) ?? text
 }
 
 /**

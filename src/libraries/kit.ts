@@ -34,7 +34,12 @@ export { describeAbsence, nameOfNode } from '../base/peer-names.ts'
 export { isExpectedAs } from '../base/peer-words.ts'
 export { type ProcessStat, parseProcessStat } from '../base/process-stat.ts'
 export { ResettableTimer } from '../base/resettable-timer.ts'
-export { hideSecrets, withoutOwnSecrets } from '../base/secret-redaction.ts'
+export {
+  hideSecrets,
+  rereadOwnSecrets,
+  withoutKnownSecrets,
+  withoutOwnSecrets,
+} from '../base/secret-redaction.ts'
 export { SerialQueue } from '../base/serial-queue.ts'
 export { formatSize } from '../base/sizes.ts'
 export { sorted } from '../base/sort-order.ts'

@@ -3,7 +3,7 @@
 import type { Assignment, Outcome } from '../../../protocol/jobs/exchange.ts'
 import { decodePayload, encodePayload, NOTE_LENGTH_MAX } from '../../../protocol/jobs/payload.ts'
 import type { AbortCause } from '../../../protocol/jobs/worker-machine.ts'
-import { noteDone, type Scope, UsageError } from '../kit.ts'
+import { Credentials, noteDone, type Scope, UsageError } from '../kit.ts'
 import { type QueueDefinition, toPayload, toValidPayload, validate } from './definition.ts'
 import { messageOf, messageWithCauseOf } from './errors.ts'
 import type { JobContext, JobHandler } from './types.ts'
@@ -108,7 +108,7 @@ export class Attempt {
   #failure(type: 'invalid' | 'failed' | 'result', error: unknown): Outcome {
     const { scope, queue } = this.#place
     const { ticket, id, attempt } = this.#assignment
-    const message = messageWithCauseOf(error)
+    const message = messageWithCauseOf(error, Credentials.of(scope.lyre))
     const text = `attempt ${attempt} of the job ${id} of the queue ${queue.name} has failed: ${message}`
     const subject = queue.name
     scope.warn('handler-failed', text, { subject, topic: subject, severity: 'warning', error })

@@ -3,8 +3,6 @@
 import { NOTE_LENGTH_MAX } from '../../../protocol/jobs/payload.ts'
 import { Credentials, LyreError, withoutOwnSecrets } from '../kit.ts'
 
-const credentials = /* @__PURE__ */ new Credentials()
-
 /**
  * A job has no result, or a queue has refused a call. docs/reference/jobs.md lists the codes, such
  * as `failed`, `interrupted`, `conflict`, `full` and `unserved`.
@@ -32,19 +30,19 @@ export function stoppedBefore(queue: string, id: string | undefined): JobError {
 }
 
 /** As messageOf(), with the message of the cause, because `fetch failed` alone explains nothing. */
-export function messageWithCauseOf(thrown: unknown): string {
-  const message = messageOf(thrown)
+export function messageWithCauseOf(thrown: unknown, credentials: Credentials): string {
+  const message = messageOf(thrown, credentials)
   if (!(thrown instanceof Error && thrown.cause instanceof Error)) return message
-  const cause = messageOf(thrown.cause)
+  const cause = messageOf(thrown.cause, credentials)
   return message.includes(cause) ? message : `${message}: ${cause}`.slice(0, NOTE_LENGTH_MAX)
 }
 
 /** The message of what was thrown, as it may be saved and sent. */
-export function messageOf(thrown: unknown): string {
+export function messageOf(thrown: unknown, credentials = new Credentials()): string {
   try {
     const { message } = Object(thrown)
     const text = typeof message === 'string' ? message : String(thrown)
-    return credentials.maskText(withoutOwnSecrets(text)).slice(0, NOTE_LENGTH_MAX)
+    return credentials.maskErrorText(withoutOwnSecrets(text)).slice(0, NOTE_LENGTH_MAX)
   } catch {
     return 'something that has no text was thrown'
   }

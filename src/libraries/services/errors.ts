@@ -6,10 +6,12 @@ import type { CallFailure, CallRequest } from '../../../protocol/services/caller
 import { showExactData } from '../../../protocol/services/exact-shouts.ts'
 import {
   type CallSite,
+  Credentials,
   describeAbsence,
   LyreError,
+  rereadOwnSecrets,
   TimeoutError,
-  withoutOwnSecrets,
+  withoutKnownSecrets,
   withSite,
 } from '../kit.ts'
 import { cleanText, cleanThrown, encodeThrown, withCause } from './thrown-errors.ts'
@@ -45,7 +47,7 @@ export class CallError extends LyreError {
   constructor(code: string, message: string, peer?: Peer) {
     super(message)
     this.code = code
-    this.reason = typeof message === 'string' ? withoutOwnSecrets(message) : message
+    this.reason = typeof message === 'string' ? withoutKnownSecrets(message) : message
     this.peer = peer
   }
 }
@@ -172,26 +174,33 @@ export function adviceOnSignal(args: readonly unknown[]): string {
 }
 
 /** The code and text of a handler's error, which are sent to the caller. The stack is not sent. */
-export function describeError(error: unknown): { readonly code: string; readonly text: string } {
+export function describeError(
+  error: unknown,
+  credentials = new Credentials(),
+): { readonly code: string; readonly text: string } {
+  rereadOwnSecrets()
   try {
     const { code, message }: Partial<CallError> = Object(error)
     return {
-      code: withoutOwnSecrets(String(isObject(code) ? 'failed' : (code ?? 'failed')), 'code'),
-      text: typeof message === 'string' ? cleanText(message) : textOf(error),
+      code: withoutKnownSecrets(String(isObject(code) ? 'failed' : (code ?? 'failed')), 'code'),
+      text:
+        typeof message === 'string' ? cleanText(message, credentials) : textOf(error, credentials),
     }
   } catch {
     return { code: 'failed', text: 'the handler threw something that has no text' }
   }
 }
 
-function textOf(thrown: unknown): string {
+function textOf(thrown: unknown, credentials: Credentials): string {
   const hasOwnText =
     typeof Object(thrown).toString === 'function' && !String(thrown).includes('[object ')
-  return hasOwnText ? cleanText(String(thrown)) : showExactData(cleanThrown(thrown) ?? {})
+  return hasOwnText
+    ? cleanText(String(thrown), credentials)
+    : showExactData(cleanThrown(thrown, credentials) ?? {})
 }
 
 /** What the caller gets as `cause`. The node of a tab passes on what the tab has thrown. */
-export function thrownOf(error: unknown): string | undefined {
+export function thrownOf(error: unknown, credentials: Credentials): string | undefined {
   const isPassedOn = error instanceof CallError && error.service === undefined
-  return encodeThrown(isPassedOn ? error.cause : error)
+  return encodeThrown(isPassedOn ? error.cause : error, credentials)
 }

@@ -3,7 +3,7 @@
 import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'
-import { logFailure, noteHandlerFailure, type Scope, sanitize } from '../kit.ts'
+import { Credentials, logFailure, noteHandlerFailure, type Scope, sanitize } from '../kit.ts'
 import { describeError } from './errors.ts'
 import type { ServedService } from './handlers.ts'
 
@@ -24,7 +24,10 @@ export class HandlerFailures {
   report(error: unknown, { service, onError }: ServedService, method: string, peer: Peer): void {
     const topic = `${service.name}.${method}`
     noteHandlerFailure({ error, handler: `${topic}()` })
-    const reason = describeError(error).text.slice(0, TEXT_LENGTH_MAX)
+    const reason = describeError(error, Credentials.of(this.#scope.lyre)).text.slice(
+      0,
+      TEXT_LENGTH_MAX,
+    )
     const text = `the handler of ${topic} failed for ${peer.name}: ${reason}`
     logFailure(this.#scope.lyre, { code: 'handler-failed', subject: topic, text, error })
     if (onError !== undefined) {

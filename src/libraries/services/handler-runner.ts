@@ -2,7 +2,15 @@
 
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Callee, IncomingCall, Outcome } from '../../../protocol/services/callee.ts'
-import { isPromise, type Lyre, noteDone, type Scope, type SendQueues, UsageError } from '../kit.ts'
+import {
+  Credentials,
+  isPromise,
+  type Lyre,
+  noteDone,
+  type Scope,
+  type SendQueues,
+  UsageError,
+} from '../kit.ts'
 import type { AnswerPacer } from './answer-pacer.ts'
 import { type CallMeter, NAMELESS } from './call-metrics.ts'
 import {
@@ -315,7 +323,9 @@ export class Runner {
     if (run.isHurried && isAbortError && !call.isAborted) this.#callee.drop(call)
     const isCancelled = call.isAborted && isAbortError
     if (!isCancelled) this.#failures.report(error, served, call.method, context.peer)
-    this.#finish(run, { type: 'error', ...describeError(error), thrown: thrownOf(error) })
+    const credentials = Credentials.of(this.#lyre)
+    const thrown = thrownOf(error, credentials)
+    this.#finish(run, { type: 'error', ...describeError(error, credentials), thrown })
   }
 
   /** Answers a call that reaches no handler. */

@@ -1,10 +1,11 @@
 // Carries what a handler has thrown to its caller: without stacks, with credentials masked, and
-// without the fields that cannot be sent.
+// without the fields that have machinery or cannot be sent.
 // Spec: calls.md 5.5.
 
 import { fromBase64, toBase64 } from '../../../protocol/base/base64.ts'
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { hasPlainFields, isCollection } from '../../../protocol/base/data-copies.ts'
+import { hasMachinery } from '../../../protocol/base/machinery.ts'
 import {
   applyToJson,
   defineField,
@@ -15,7 +16,7 @@ import {
 } from '../../../protocol/base/plain-data.ts'
 import { fromExactData, toExactData } from '../../../protocol/base/tagged-json.ts'
 import { THROWN_BYTES_MAX } from '../../../protocol/services/calls.ts'
-import { Credentials, withoutOwnSecrets } from '../kit.ts'
+import { Credentials, rereadOwnSecrets, withoutKnownSecrets } from '../kit.ts'
 
 const DEPTH_MAX = 16
 /** About what a value takes in addition to its text. */
@@ -25,22 +26,22 @@ const STACK_LINE = /\n {4}at .*(?::\d+:\d+|\((?:<anonymous>|native|index \d+)\))
 /** The fields that errors may have without listing them, such as the `issues` of a validator. */
 const UNLISTED_KEYS = ['name', 'message', 'code', 'cause', 'errors', 'issues']
 const LEFT_OUT = Symbol('left out')
-const credentials = /* @__PURE__ */ new Credentials()
 
-/** A text of an error, as it may leave the process. */
-export function cleanText(text: string): string {
-  return credentials.maskText(withoutOwnSecrets(text.replace(STACK_LINE, '')))
+/** A text of an error, as it may leave the process. Call rereadOwnSecrets() first. */
+export function cleanText(text: string, credentials: Credentials): string {
+  return credentials.maskErrorText(withoutKnownSecrets(text.replace(STACK_LINE, '')))
 }
 
 /** A copy of what can be sent. Undefined if that is nothing. */
-export function cleanThrown(thrown: unknown): unknown {
-  const cleaned = new Cleaner().clean(() => thrown)
+export function cleanThrown(thrown: unknown, credentials: Credentials): unknown {
+  rereadOwnSecrets()
+  const cleaned = new Cleaner(credentials).clean(() => thrown)
   return cleaned === LEFT_OUT ? undefined : cleaned
 }
 
 /** Undefined if nothing of it can be sent. */
-export function encodeThrown(thrown: unknown): string | undefined {
-  const cleaned = cleanThrown(thrown)
+export function encodeThrown(thrown: unknown, credentials = new Credentials()): string | undefined {
+  const cleaned = cleanThrown(thrown, credentials)
   return cleaned === undefined ? undefined : encode(cleaned)
 }
 
@@ -61,16 +62,22 @@ function encode(value: unknown): string {
 }
 
 class Cleaner {
+  readonly #credentials: Credentials
   readonly #ancestors: object[] = []
   /** The other half is a reserve for tags. */
   #bytesLeft = THROWN_BYTES_MAX / 2
+
+  constructor(credentials: Credentials) {
+    this.#credentials = credentials
+  }
 
   /** @param read a getter, toJSON() and a Proxy may all throw. */
   clean(read: () => unknown): unknown {
     const depth = this.#ancestors.length
     try {
       const value = read()
-      if (!isObject(value)) return this.#leaf(typeof value === 'string' ? cleanText(value) : value)
+      if (typeof value === 'string') return this.#leaf(cleanText(value, this.#credentials))
+      if (!isObject(value)) return this.#leaf(value)
       if (depth >= DEPTH_MAX || this.#ancestors.includes(value)) return LEFT_OUT
       this.#spend(0)
       this.#ancestors.push(value)
@@ -92,7 +99,7 @@ class Cleaner {
 
     const tag = tagOf(value)
     const items = this.#cleanItems([...value].slice(0, this.#bytesLeft / VALUE_BYTES))
-    if (tag === 'Map') return new Map(items.filter(isPair).map(maskPair))
+    if (tag === 'Map') return new Map(items.filter(isPair).map((pair) => this.#maskPair(pair)))
     return tag === 'Set' ? new Set(items) : items
   }
 
@@ -108,7 +115,9 @@ class Cleaner {
       if (key === 'stack') continue
       const field = this.clean(() => {
         this.#spend(utf8(JSON.stringify(key)).length)
-        return credentials.maskField(key, Reflect.get(value, key))
+        const given: unknown = Reflect.get(value, key)
+        if (hasMachinery(given)) throw new TypeError('the field is no detail of the error')
+        return this.#credentials.maskField(key, given)
       })
       if (field !== LEFT_OUT) defineField(copy, key, field)
     }
@@ -116,12 +125,17 @@ class Cleaner {
   }
 
   #cleanItems(items: readonly unknown[]): unknown[] {
+    const credentials = this.#credentials
     const cleaned = items.map((item, index) => {
       const before = items[index - 1]
       const isCredential = typeof before === 'string' && credentials.isHeader(before)
       return this.clean(() => (isCredential ? credentials.maskField(before, item) : item))
     })
     return cleaned.filter((item) => item !== LEFT_OUT)
+  }
+
+  #maskPair([key, value]: [unknown, unknown]): [unknown, unknown] {
+    return [key, typeof key === 'string' ? this.#credentials.maskField(key, value) : value]
   }
 
   /** @throws if it cannot be sent. */
@@ -138,8 +152,4 @@ class Cleaner {
 
 function isPair(item: unknown): item is [unknown, unknown] {
   return Array.isArray(item) && item.length === 2
-}
-
-function maskPair([key, value]: [unknown, unknown]): [unknown, unknown] {
-  return [key, typeof key === 'string' ? credentials.maskField(key, value) : value]
 }

@@ -1,6 +1,7 @@
 // Logs an uncaught exception or the exit of the process, so that the log shows why the program
 // died.
 
+import { withoutMachinery } from '../../../protocol/base/machinery.ts'
 import { isSignalCode } from '../../base/signalled-stop.ts'
 import type { Host } from '../../host/host.ts'
 import { messageOf } from './log-arguments.ts'
@@ -25,7 +26,7 @@ export class ExitLogger {
       this.#hasCrashed = false
     })
     const text = `uncaught exception: ${messageOf(error)}`
-    this.#recorder.record('error', 'crash', { text, fields: { error } })
+    this.#recorder.record('error', 'crash', { text, fields: { error: withoutMachinery(error) } })
   }
 
   /** The process exits while the node runs. */

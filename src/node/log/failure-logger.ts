@@ -1,6 +1,7 @@
 // Logs what handlers and rounds throw. Repeats of an error are counted, so that a loop which fails
 // each time does not push other records out of the log.
 
+import { withoutMachinery } from '../../../protocol/base/machinery.ts'
 import type { Failure } from '../warnings/log-failure.ts'
 import { messageOf } from './log-arguments.ts'
 import type { Recorder } from './recorder.ts'
@@ -38,7 +39,8 @@ export class FailureLogger {
       this.#known.delete(oldest[0])
     }
     this.#known.set(key, { code, text, repeatCount: 0, countAt: now + COUNT_MS })
-    this.#recorder.record('error', 'warning', { text, fields: { code, error } })
+    const fields = { code, error: withoutMachinery(error) }
+    this.#recorder.record('error', 'warning', { text, fields })
   }
 
   /** Logs the counts that are due, and forgets the errors that have not come again. */

@@ -5,7 +5,7 @@ import { isNonArrayObject } from '../../../protocol/base/plain-data.ts'
 import type { Hide } from '../../../protocol/log/field-conversion.ts'
 import { convertedJsonFor } from '../../../protocol/log/fields.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
-import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
+import { withoutKnownSecrets } from '../../base/secret-redaction.ts'
 import { levelOf } from './foreign-levels.ts'
 
 /** The placeholders of strings and numbers. */
@@ -200,9 +200,10 @@ function unquotedWordsOf(value: unknown, hide: Hide | undefined): string {
 
 /** It hides secrets early, because a cut or a filled placeholder would leave a part of one. */
 function wordsOf(value: unknown, hide?: Hide): string {
-  if (typeof value !== 'object' || value === null || isError(value)) {
+  if (isError(value)) return (hide?.forError?.() ?? withoutKnownSecrets)(messageOf(value))
+  if (typeof value !== 'object' || value === null) {
     // Credentials are masked in the whole text, or the `%s` of `?token=%s` would be taken for one.
-    return withoutOwnSecrets(messageOf(value))
+    return withoutKnownSecrets(messageOf(value))
   }
   return convertedJsonFor({ value }, hide).replace(/^\{"value":(.*)\}$/s, '$1')
 }

@@ -5,36 +5,55 @@
 import type { Hide } from '../../../protocol/log/field-conversion.ts'
 import { convertedJsonFor, type LogFields } from '../../../protocol/log/fields.ts'
 import { type Credentials, MASK } from '../../base/credentials.ts'
-import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
+import { rereadOwnSecrets, withoutKnownSecrets } from '../../base/secret-redaction.ts'
 import { withoutColours } from './foreign-levels.ts'
 
 /** A line that has only strings, of a list or of a long text as Node.js prints them. */
 const STRINGS_LINE = /^( +)["'].*["'](?:,| \+)?\r?$/
 
 interface Content {
-  readonly text?: string
-  readonly fields?: LogFields | undefined
+  readonly text: string
+  readonly fields: LogFields | undefined
 }
 
-export type Hider = Hide & Required<Pick<Hide, 'field' | 'item'>>
+export interface Hider extends Required<Pick<Hide, 'field' | 'item'>> {
+  (text: string): string
+  /** Absent if these already are the rules for an error. */
+  readonly forError?: (() => Hider) | undefined
+}
 
 /** The rules of one node, for the conversion of fields. */
 export function hiderOf(credentials: Credentials): Hider {
   const field = (key: string, value: unknown): unknown => {
     if (credentials.maskField(key, value) === value) return value
     // `$NAME` says more than a mask.
-    return credentials.maskField(key, typeof value === 'string' ? withoutOwnSecrets(value) : value)
+    return credentials.maskField(
+      key,
+      typeof value === 'string' ? withoutKnownSecrets(value) : value,
+    )
   }
   const item = (previous: unknown, value: unknown): unknown =>
     typeof previous === 'string' && credentials.isHeader(previous) ? field(previous, value) : value
-  const text = (given: string): string => {
-    const coloured = withoutOwnSecrets(given)
-    // Colours stand between a name and its value, so a text with a credential loses them.
-    const plain = withoutColours(coloured)
-    const masked = credentials.maskText(plain)
-    return masked === plain ? coloured : masked
+  const hiderWith = (mask: (text: string) => string): Hider => {
+    const text = (given: string): string => {
+      const coloured = withoutKnownSecrets(given)
+      // Colours stand between a name and its value, so a text with a credential loses them.
+      const plain = withoutColours(coloured)
+      const masked = mask(plain)
+      return masked === plain ? coloured : masked
+    }
+    return Object.assign(text, { field, item })
   }
-  return Object.assign(text, { field, item })
+
+  const inErrors = hiderWith((text) => credentials.maskErrorText(text))
+  const forError = (): Hider => {
+    rereadOwnSecrets()
+    return inErrors
+  }
+  return Object.assign(
+    hiderWith((text) => credentials.maskText(text)),
+    { forError },
+  )
 }
 
 /**
@@ -57,35 +76,42 @@ export function continuationHider(credentials: Credentials): (line: string) => s
   }
 }
 
-/** Returns a record with `$NAME` or a mask in place of each secret. The given one is unchanged. */
-export function withoutSecrets<Given extends Content>(record: Given, hide: Hider): Given {
+/** Returns the content with `$NAME` or a mask in place of each secret. The record is unchanged. */
+export function withoutSecrets(record: Partial<Content>, hide: Hider): Content {
   const { text = '', fields } = record
-  return { ...record, text: hide(text), fields: fields && hideInFields(fields, hide) }
-}
-
-/** Fields without a secret are not copied, so diagnostics channels get their errors as errors. */
-function hideInFields(fields: LogFields, hide: Hider): LogFields {
-  if (isFlatAndClean(fields, hide)) return fields
+  if (!fields || isFlatAndClean(fields, hide)) return { text: hide(text), fields }
 
   let hasSecret = false
+  let hideText = hide
   const noted = <Value>(given: Value, hidden: Value): Value => {
     hasSecret ||= !Object.is(given, hidden)
     return hidden
   }
-  const json = convertedJsonFor(
-    fields,
-    Object.assign((text: string) => noted(text, hide(text)), {
-      field: (key: string, value: unknown) => noted(value, hide.field(key, value)),
-      item: (previous: unknown, value: unknown) => noted(value, hide.item(previous, value)),
-    }),
-  )
-  return hasSecret ? JSON.parse(json) : fields
+  const noting = (rules: Hider): Hide => {
+    const { field, item, forError } = rules
+    const hideAndNote = (given: string): string => {
+      const hidden = noted(given, rules(given))
+      const isOfError = rules !== hide && hidden !== given
+      // The text may quote the message of an error in the fields, or be part of its stack.
+      if (isOfError && (text.includes(given) || given.includes(text))) hideText = rules
+      return hidden
+    }
+    return Object.assign(hideAndNote, {
+      field: (key: string, value: unknown) => noted(value, field(key, value)),
+      item: (previous: unknown, value: unknown) => noted(value, item(previous, value)),
+      forError: forError && (() => noting(forError())),
+    })
+  }
+
+  const json = convertedJsonFor(fields, noting(hide))
+  // Fields without a secret are not copied, so diagnostics channels get their errors as errors.
+  return { text: hideText(text), fields: hasSecret ? JSON.parse(json) : fields }
 }
 
 /** The fast path for nearly all records, which needs no conversion. */
 function isFlatAndClean(fields: LogFields, hide: Hider): boolean {
   try {
-    if (Object.getPrototypeOf(fields) !== Object.prototype) return false
+    if (Object.getPrototypeOf(fields) !== Object.prototype || 'stack' in fields) return false
     return Object.entries(fields).every(([key, value]) => {
       if (Object(value) === value || !Object.is(hide.field(key, value), value)) return false
       const text = String(value)

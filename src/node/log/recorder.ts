@@ -11,6 +11,7 @@ import {
   type LogLevel,
 } from '../../../protocol/log/log.ts'
 import { Credentials } from '../../base/credentials.ts'
+import { rereadOwnSecrets } from '../../base/secret-redaction.ts'
 import type { Host } from '../../host/host.ts'
 import type { LogOutputs } from './log-outputs.ts'
 import { type Hider, hiderOf, withoutSecrets } from './record-secrets.ts'
@@ -44,6 +45,9 @@ interface Author {
   readonly readable?: readonly string[]
 }
 
+/** How often records that are no errors look for new secret variables. */
+const REREAD_MS = 1_000
+
 /** The name of the diagnostics channel for each event. */
 const CHANNELS = {} as Record<LogEventName, string>
 for (const event of Object.keys(LOG_EVENTS) as LogEventName[]) CHANNELS[event] = `lyre:${event}`
@@ -59,6 +63,7 @@ export class Recorder {
   readonly hide: Hider
   readonly #host: Host
   readonly #author: Author
+  #rereadAt = Number.NEGATIVE_INFINITY
 
   constructor(host: Host, author: Author, level: LogLevel | 'off') {
     this.#host = host
@@ -78,7 +83,8 @@ export class Recorder {
     const isObserved = this.#host.channels.hasSubscribers(channel)
     if (!isRecorded && !isObserved) return
 
-    const { peer, group = '', text = '', fields } = withoutSecrets(details, this.hide)
+    const { peer, group = '' } = details
+    const { text, fields } = withoutSecrets(details, this.#hiderFor(level, event))
     if (isRecorded) {
       this.hasImportant ||= level === 'error' || event === 'text'
       this.outlets?.log({
@@ -96,6 +102,18 @@ export class Recorder {
     const about = peer && { uuid: peer.uuid, endpoint: peer.endpoint }
     const observation: Observation = { node, name, level, event, peer: about, group, text, fields }
     this.#host.channels.publish(channel, observation)
+  }
+
+  #hiderFor(level: LogLevel, event: LogEventName): Hider {
+    // These records quote the errors of the program.
+    if (event === 'warning' || event === 'crash') return this.hide.forError?.() ?? this.hide
+
+    const now = this.#host.clock.now()
+    if (level === 'error' || now >= this.#rereadAt) {
+      this.#rereadAt = now + REREAD_MS
+      rereadOwnSecrets()
+    }
+    return this.hide
   }
 
   #isRecorded(level: LogLevel): boolean {

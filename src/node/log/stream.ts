@@ -6,7 +6,6 @@ import { parseForeignJson } from '../../../protocol/base/untrusted-json.ts'
 import { ELLIPSIS } from '../../../protocol/log/field-conversion.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
 import { Credentials } from '../../base/credentials.ts'
-import { NodeRegistry } from '../../base/node-registry.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import {
@@ -22,8 +21,6 @@ import {
 import { PartialJsonParser } from './partial-json-parser.ts'
 import { continuationHider } from './record-secrets.ts'
 import { StreamBackpressure } from './stream-backpressure.ts'
-
-export const CREDENTIALS = new NodeRegistry<Credentials>()
 
 /**
  * A `Writable` of Node.js for pino and other loggers that write lines of JSON, and for `pipe()`.
@@ -118,7 +115,7 @@ export function logSink(
     throw new UsageError(`level has to be one of ${levels}, not ${String(fallback)}`)
   }
 
-  const credentials = CREDENTIALS.get(lyre) ?? new Credentials()
+  const credentials = Credentials.of(lyre)
   let isPaced = false
   let backpressure: StreamBackpressure | undefined
   const log = (line: Line) => {

@@ -225,8 +225,8 @@ export interface LogOptions {
    */
   readonly publish?: boolean | undefined
   /**
-   * The fields and environment variables that stay readable in records and problems, although they
-   * have the names of credentials, such as `token` or `TEAM_TOKEN`. Default: none.
+   * The fields and environment variables that stay readable in records, problems and thrown errors,
+   * although they have the names of credentials, such as `token` or `TEAM_TOKEN`. Default: none.
    */
   readonly readable?: readonly string[] | undefined
 }

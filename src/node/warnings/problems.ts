@@ -256,7 +256,7 @@ export class Problems {
     }
 
     this.#owners.set(owner, kinds.set(code, kind))
-    const hide = (given: string): string => this.#credentials.maskText(hideSecrets(given))
+    const hide = (given: string): string => this.#credentials.maskErrorText(hideSecrets(given))
     const shown = {
       ...cutDetails({
         cause: cause && hide(cause),

@@ -124,6 +124,12 @@ t.test('the error of a job names the cause of what its handler has thrown', asyn
   await t.rejects(result(await add(whole)), /has failed: no printer: connect ECONNREFUSED$/)
 })
 
+t.test('the error of a job lacks the values of a query', async (t) => {
+  const { add, worker, result } = await openWarehouse(t, { attemptsMax: 1 })
+  await worker('ada', () => Promise.reject(new Error('GET http://pi/print?key=hunter2')))
+  await t.rejects(result(await add('a')), /print\?key=\[hidden\]$/)
+})
+
 t.test('a client watches the progress of a job, and cancels it', async (t) => {
   const { add, worker, result, queue, until, starts } = await openWarehouse(t)
   await worker('ada', async ({ id, progress, signal }, sleep) => {

@@ -14,8 +14,8 @@ const HASH = 'c0ffee12'.repeat(8)
 t.beforeEach(() => hideOwnSecrets({ LYRE_SECRETS: 'PASSWORD', PASSWORD }))
 t.afterEach(() => hideOwnSecrets({}))
 
-async function startPair(t: Test) {
-  const { simulation, nodes } = await startNodes(t, { name: 'meter' }, { name: 'desk' })
+async function startPair(t: Test, log = {}) {
+  const { simulation, nodes } = await startNodes(t, { name: 'meter', log }, { name: 'desk' })
   const [meter, desk] = nodes
   const warnings: string[] = []
   meter.on('warning', ({ text }) => warnings.push(text))
@@ -54,6 +54,26 @@ t.test('a failure hides the secret, and a result keeps it', async (t) => {
   t.same(warnings, [`the handler of database.connect failed for desk: ${HASH} $PASSWORD`])
   t.equal(error.message, `${HASH} ${PASSWORD}`, "the program's error is unchanged")
   t.equal(await simulation.runUntil(remote.password()), PASSWORD)
+})
+
+t.test('the option readable of the server covers what its handlers throw', async (t) => {
+  const { simulation, meter, desk } = await startPair(t, { readable: ['parkingToken', 'page'] })
+  const fields = { parkingToken: 'A7', botToken: 'B8' }
+  const error = Object.assign(new Error('GET /cars?page=2&key=C9'), fields)
+  const garage = defineService('garage')
+  serve(meter, garage, { park: () => Promise.reject(error) })
+
+  const call = use(desk, garage).park()
+  const { reason, cause } = await simulation.runUntil(call.catch((thrown: unknown) => thrown))
+  t.equal(reason, 'GET /cars?page=2&key=[hidden]')
+  t.strictSame({ ...cause }, { parkingToken: 'A7', botToken: '[hidden]' })
+})
+
+t.test('an error hides a variable that the program has just loaded', async (t) => {
+  const variables = {}
+  hideOwnSecrets(variables)
+  Object.assign(variables, { DB_PASS: PASSWORD })
+  t.equal(describeError(new Error(PASSWORD)).text, '$DB_PASS')
 })
 
 t.test('the warning of any library hides the secret', async (t) => {

@@ -94,21 +94,28 @@ t.test('a thrown error keeps its name, its fields and its cause (calls.md 5.5)',
   t.type(error.cause.cause.errors[0], RangeError)
 })
 
-t.test('stacks, credentials, and fields that cannot be sent stay behind', async (t) => {
+t.test('stacks, credentials, machinery, and fields that cannot be sent stay behind', async (t) => {
   const thrown = new Error('no answer from https://ada:hunter2@cloud.example')
   Object.assign(thrown, {
     config: { headers: { Authorization: 'Bearer hunter2' }, retry() {}, self: thrown },
     original: { toJSON: () => ({ stack: 'hunter2', status: 401 }) },
+    sent: { headers: { Authorization: 'Bearer hunter2' }, stack: 'hunter2' },
     socket: new WeakMap(),
     body: 'x'.repeat(100_000),
     kept: 1,
   })
   const { message, cause } = await thrownAs(t, thrown)
   t.notMatch(message + inspect(cause, { depth: 9 }), /hunter2|\.test\.ts/)
-  t.strictSame(
-    { ...cause },
-    { config: { headers: { Authorization: '[hidden]' } }, original: { status: 401 }, kept: 1 },
-  )
+  t.strictSame({ ...cause }, { sent: { headers: { Authorization: '[hidden]' } }, kept: 1 })
+})
+
+t.test('nested errors and thrown objects lose their machinery and their queries', async (t) => {
+  const response = { url: '/up?appid=hunter2', config: { appid: 'hunter2', retry() {} } }
+  const inner = Object.assign(new Error('GET http://pi/?key=hunter2'), response)
+  const { cause } = await thrownAs(t, new AggregateError([inner]))
+  t.equal(cause.errors[0].message, 'GET http://pi/?key=[hidden]')
+  t.strictSame({ ...cause.errors[0] }, { url: '/up?appid=[hidden]' })
+  t.equal((await thrownAs(t, response)).reason, '{"url":"/up?appid=[hidden]"}')
 })
 
 t.test('the error of a validator keeps its issues', async (t) => {

@@ -37,7 +37,7 @@ t.test(
       _header: 'GET / HTTP/1.1\r\nCookie: a=LEAK; b=LEAK\r\nHost: pi\r\n\r\n',
       rawHeaders: ['Host', 'pi', 'Authorization', 'LEAK'],
       more: new Map([['refreshToken', 'LEAK']]),
-      broker: new URL('mqtt://pi:LEAK@broker.example'),
+      broker: 'mqtt://pi:LEAK@broker.example',
     }
     const error = Object.assign(new Error('the cloud said 401'), { config, request })
 
@@ -46,6 +46,7 @@ t.test(
       [error],
       ['failed', { error }],
       [config],
+      [{ broker: new URL(request.broker) }],
       ['%j', config, config],
       [JSON.stringify(config)],
       [inspect(config)],
@@ -57,8 +58,9 @@ t.test(
     ]) {
       t.notMatch(recordOf(lyre, ...values), 'LEAK')
     }
-    for (const part of ['the cloud said 401', 'cloud.example/up', 'page=2', 'ada', 'Host: pi'])
+    for (const part of ['the cloud said 401', 'cloud.example/up', 'ada', 'Host: pi'])
       t.match(recordOf(lyre, error), part)
+    t.match(recordOf(lyre, config), 'page=2')
     t.equal(config.auth.password, 'LEAK')
   },
 )
@@ -109,11 +111,62 @@ t.test('other names, and sentences about credentials, stay', async (t) => {
   for (const text of [
     'token: expired, and the password is too short',
     'see http://pi:8080/@ada, http://[::1]:80/a@b and http://pi:80?to=a@b',
-    '?max_token=5&next-token=6',
+    '?max_tokens=5&next-token=6&bypass=7',
     "Unexpected token: '<'",
   ]) {
     t.equal(new Credentials().maskText(text), text)
   }
+})
+
+t.test('a name is secret by its last word, unless it names a cursor', async (t) => {
+  const credentials = new Credentials(['parking_token'])
+  const isMasked = (name) => [
+    credentials.maskField(name, 'x') !== 'x',
+    ...[`?a=1&${name}=x`, `{"${name}":"x"}`, inspect({ [name]: 'x' })].map(
+      (text) => credentials.maskText(text) !== text,
+    ),
+  ]
+
+  const secret = ['pass', 'dbPassword', 'DBPassword', 'key_passphrase', 'JWT_SECRET', 'bot-token']
+  for (const name of [...secret, 'oauth2Token', 'facebookPageToken'])
+    t.strictSame(isMasked(name), [true, true, true, true], name)
+  const cursors = ['nextPageToken', 'page_token', 'NextContinuationToken', 'nextSyncToken']
+  for (const name of [...cursors, 'tokenCount', 'compass', 'firstPass', 'betoken', 'parkingToken'])
+    t.strictSame(isMasked(name), [false, false, false, false], name)
+})
+
+t.test('a credential is found inside the value of a harmless name', async (t) => {
+  const text = (secret) => `{"nextToken":[{"botToken":"${secret}"}]} X-Vault-Token: ${secret}\r\n`
+  t.equal(new Credentials().maskText(text('x')), text('[hidden]'))
+})
+
+t.test('the text of an error loses the values of each query, and nothing else', async (t) => {
+  for (const text of [
+    'request to http://pi/a?appid=*&q=* failed, reason: no route',
+    'no JSON in "https://pi/a?flag&ids[]=*#top" (GET /b?key=*), nor in \'c?key=*\'.',
+    'curl pi/a?q=* York&empty=&key=*\nBonn&count=2',
+    '    at file:///app/main.js?t=*:3:4',
+    'Is it 1=2? Set a=?,b=? to match /^(?=.*a)/',
+  ]) {
+    const masked = text.replaceAll('=*', '=[hidden]')
+    for (const given of [text.replaceAll('=*', '=a/B%20c:d=='), masked])
+      t.equal(new Credentials().maskErrorText(given), masked)
+  }
+})
+
+t.test('a record masks the query of an error wherever it quotes that error', async (t) => {
+  const error = new Error('GET http://pi/?appid=LEAK failed')
+  const { message, stack } = error
+  for (const values of [
+    [error],
+    ['both failed', new Error('other'), error],
+    [`no weather: ${message}`, { error }],
+    [message, { err: { message, stack } }],
+    [message, { stack }],
+  ]) {
+    t.notMatch(recordOf(create(), ...values), 'LEAK')
+  }
+  t.match(recordOf(create(), 'GET /list?page=2 failed', { error }), '?page=2')
 })
 
 t.test('the password of a URL may have any character', async (t) => {
@@ -125,6 +178,8 @@ t.test('a problem has no credential', async (t) => {
   const lyre = create()
   Problems.of(lyre).raise(lyre, 'loop-failing', 'cannot reach mqtt://pi:LEAK@broker?password=LEAK')
   t.match(lyre.problems()[0].text, 'mqtt://pi:[hidden]@broker?password=[hidden]')
+  Problems.of(lyre).raise(lyre, 'loop-failing', 'cannot reach http://pi/up?appid=leak')
+  t.match(lyre.problems()[0].text, 'http://pi/up?appid=[hidden]')
 })
 
 t.test('a variable is secret by its name, unless it is short or a path', async (t) => {
@@ -133,6 +188,12 @@ t.test('a variable is secret by its name, unless it is short or a path', async (
     ['TOKEN', 'made-up-1', true],
     ['CLOUD_API_KEY', 'made-up-1', true],
     ['AWS_SECRET', '/Jalr7XUtnFEMI/K7MDENG/bPxRfiCYz3Qw9KEYa', true],
+    ...[
+      ...['BORG_PASSPHRASE', 'botToken', 'PAGE_TOKEN', 'DB_PASS', 'SSHPASS', 'MYSQL_PWD'],
+      ...['PGPASSWORD', 'APIKEY', 'SECRET_KEY', 'S3_ACCESS_KEY', 'PRIVATE_KEY', 'CHAT_WEBHOOK_URL'],
+    ].map((name) => [name, 'made-up-1', true]),
+    ...['PWD', 'OLDPWD', 'BYPASS', 'PUBLIC_KEY'].map((name) => [name, 'made-up-1', false]),
+    ['PRIVATE_KEY', '/etc/tls/key.pem', false],
     ['DB_PASSWORD', 'made-up', false],
     ['TOKEN_URL', 'made-up-1', false],
     ['MYTOKEN', 'made-up-1', false],
@@ -143,6 +204,18 @@ t.test('a variable is secret by its name, unless it is short or a path', async (
     hideOwnSecrets({ [name]: value })
     t.equal(withoutOwnSecrets(value), isSecret ? `$${name}` : value, `${name}=${value}`)
   }
+})
+
+t.test('a value stays secret when its variable is replaced or deleted', async (t) => {
+  t.teardown(() => hideOwnSecrets({}))
+  const variables: Record<string, string> = { TOKEN: 'made-up-0' }
+  hideOwnSecrets(variables)
+  for (const round of [1, 2, 3, 4]) {
+    variables.TOKEN = `made-up-${round}`
+    t.equal(withoutOwnSecrets(`made-up-${round - 1} made-up-${round}`), '$TOKEN $TOKEN')
+  }
+  delete variables.TOKEN
+  t.equal(withoutOwnSecrets('made-up-0 made-up-4'), 'made-up-0 $TOKEN', 'only the latest ones')
 })
 
 t.test('the option keeps fields and variables readable', async (t) => {

@@ -87,3 +87,40 @@ t.test('hashes and ids stay, and a channel gets such fields as they were given',
   t.match(record, { text: 'key=abcdef', fields: { sha: fields.sha, id: fields.id } })
   t.equal(observation.fields, fields)
 })
+
+t.test('the variables are read again for each error, and else once a second', async (t) => {
+  const variables = {}
+  hideOwnSecrets(variables)
+  const world = new World()
+  const observations: Observation[] = []
+  world.channels.set('lyre:text', observations)
+  const oven = instantNode({}, world.host())
+  const logNew = (name: string, level: string, fields?: object): string | undefined => {
+    Object.assign(variables, { [name]: `value-of-${name}` })
+    oven.log(level, `value-of-${name}`, fields)
+    return observations.at(-1)?.text
+  }
+
+  t.equal(logNew('A_TOKEN', 'info'), '$A_TOKEN')
+  t.equal(logNew('B_TOKEN', 'info'), 'value-of-B_TOKEN')
+  await world.advance(1_000)
+  t.equal(logNew('C_TOKEN', 'info'), '$C_TOKEN')
+  t.equal(logNew('D_TOKEN', 'info', { error: new Error('no') }), '$D_TOKEN')
+  t.equal(logNew('E_TOKEN', 'error'), '$E_TOKEN')
+})
+
+t.test('the record of a failed round has neither machinery nor a query', async (t) => {
+  const world = new World()
+  const observations: Observation[] = []
+  world.channels.set('lyre:warning', observations)
+  const oven = instantNode({}, world.host())
+  oven.on('warning', () => {})
+  t.teardown(() => Promise.all([oven.stop(), world.advance(5_000)]))
+  await oven.start()
+
+  const response = { message: 'GET /?key=LEAK', config: { key: 'LEAK', retry() {} } }
+  void oven.every(10_000, () => Promise.reject(response))
+  await world.advance(100)
+  t.match(observations[0]?.text, 'GET /?key=[hidden]')
+  t.strictSame(observations[0]?.fields?.error, { message: 'GET /?key=[hidden]' })
+})
