@@ -66,7 +66,8 @@ export interface Visit extends VisitHooks {
    */
   search<Found>(options: Search<Found>): Promise<Searched<Found>>
   /**
-   * Waits for a complete answer, and names the missing nodes on standard error.
+   * Waits for a complete answer. Without one, it names the missing nodes on standard error, and the
+   * command ends with 1.
    * @param ask `lyre.synced()`, or a function such as `findServers()`.
    * @param wait the value of --wait: the minimum search time.
    */
@@ -143,7 +144,8 @@ export async function visit(
       hintAtDev(lyre, settings, io)
       await serveMetrics(settings, () => lyre, errors)
 
-      return act({
+      let isComplete = true
+      const code = await act({
         ...context,
         lyre,
         printError: (why, hints = defaultHints(lyre), fields = {}) =>
@@ -158,9 +160,11 @@ export async function visit(
             answer = await ask({ signal: context.signal })
           }
           if (!answer.isComplete) context.warn(describeMissing(answer))
+          isComplete &&= answer.isComplete
           return answer
         },
       })
+      return code === 0 && !isComplete ? 1 : code
     })
   } finally {
     await lyre.stop()

@@ -236,7 +236,7 @@ function fetch(
       if (list) for (const offer of sortedOffers(found)) show(visit, offer)
       const isComplete = await work.done()
       signal.throwIfAborted()
-      return isComplete && (list || (missing.length === 0 && !fetches.isPartial)) ? 0 : 1
+      return isComplete && missing.length === 0 && (list || !fetches.isPartial) ? 0 : 1
     } finally {
       await atomic?.close()
     }

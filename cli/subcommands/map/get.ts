@@ -93,10 +93,11 @@ function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'):
 
     const [first] = entries
     const isKey = !pattern.includes('*')
+    const code = isKey || synced.isComplete ? 0 : 1
     if (!isKey && first !== undefined) print(tableOfEntries(entries))
     if (!isKey && stranded.length > 0) {
       printStranded()
-      return 0
+      return code
     }
 
     if (first === undefined && stranded.length > 0) {
@@ -107,17 +108,17 @@ function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'):
       const text = sanitize(`the map ${name} has ${pluralize(keys, 'key')}, and none is ${pattern}`)
       if (isKey) printError(text, [])
       else warn(keys === 0 ? `the map ${sanitize(name)} is empty` : text)
-      return isKey ? 1 : 0
+      return isKey ? 1 : code
     }
 
-    if (!isKey || settings.json) return 0
+    if (!isKey || settings.json) return code
     output.write(`${wholeValue(first.value)}\n`)
     if (typeof first.value === 'string' && isJson(first.value)) {
       warn(
         `${sanitize(pattern)} is a string that looks like JSON: to copy it unchanged, use --json`,
       )
     }
-    return 0
+    return code
   })
 }
 

@@ -52,14 +52,14 @@ t.test('a list is printed as soon as all nodes have answered', async (t) => {
   t.ok((await run('peers --wait 3s')).tookMs >= 3_000, '--wait is the shortest time to look')
 })
 
-t.test('a list names the node that it cannot reach, and keeps its exit code', async (t) => {
+t.test('a list names the node that it cannot reach, and ends with 1', async (t) => {
   const { simulation, doors, run, hideFirst } = await start(t)
   await equip(simulation, doors)
   hideFirst()
   const { uuid, name, endpoint } = doors[0]
   for (const [words, field] of LISTS) {
     const { code, errors, json } = await run(`${words} --json`)
-    t.same([code, errors, json[0][field].length], [0, NO_ANSWER, 2], words)
+    t.same([code, errors, json[0][field].length], [1, NO_ANSWER, 2], words)
     t.has(json[0], { isComplete: false, missing: wholeList([{ uuid, name, endpoint }]) }, words)
   }
   t.match(await run('send --peer door-1 hello'), { code: 1, errors: NO_ANSWER })
@@ -76,6 +76,7 @@ t.test(
     hideFirst()
     t.has(await run('map set doors limit 5'), { code: 0, errors: NO_ANSWER })
     t.has(await run('map get doors limit'), { code: 0, text: '5', errors: NO_ANSWER })
+    t.has(await run('map get doors'), { code: 1, errors: NO_ANSWER }, 'a list is incomplete')
   },
 )
 

@@ -51,7 +51,7 @@ t.test('the commands say what is missing, and write nothing', async (t) => {
   t.notOk(existsSync(to))
 })
 
-t.test('fetch names a member that does not answer, and fails unless it only lists', async (t) => {
+t.test('fetch names a member that does not answer, and fails', async (t) => {
   const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
   for (const node of nodes) {
     simulation.disk(node).writeFile(`/${node.name}`, 'x')
@@ -61,7 +61,7 @@ t.test('fetch names a member that does not answer, and fails unless it only list
   simulation.crash(nodes[1])
   const fetch = (...flags) => lyre(['fetch', '--group', 'G', ...flags], { simulation })
   t.match(await fetch('--to', '/in'), { code: 1, text: 'ada', errors: 'no answer from bob' })
-  t.match(await fetch('--list'), { code: 0, text: 'ada', errors: 'no answer from bob' })
+  t.match(await fetch('--list'), { code: 1, text: 'ada', errors: 'no answer from bob' })
   t.has(await fetch('--to', '/in', '--peer', 'ada'), { code: 0, errors: '' })
 })
 
