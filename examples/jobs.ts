@@ -89,7 +89,7 @@ async function runWorker(lyre: Lyre): Promise<void> {
 }
 
 const [, , role = 'worker', address = '127.0.0.1', port = '5670'] = process.argv
-const lyre = createLyre({ interface: address, beaconPort: Number(port) })
+const lyre = createLyre({ interface: address, beaconPort: Number(port), want: [] })
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => lyre.stop())
 if (role === 'queue') runQueue(lyre)
 await lyre.start()

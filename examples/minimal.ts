@@ -3,7 +3,7 @@
 
 import { createLyre, text } from 'lyre'
 
-const lyre = createLyre({ interface: process.argv[2] ?? '127.0.0.1' })
+const lyre = createLyre({ interface: process.argv[2] ?? '127.0.0.1', want: [] })
 lyre.on('enter', ({ peer }) => console.log(`${peer.name} is here`))
 lyre.on('join', ({ peer, group }) => lyre.whisper(peer, `welcome to ${group}, ${peer.name}`))
 lyre.on('whisper', ({ peer, content }) => console.log(`${peer.name}: ${text(content)}`))

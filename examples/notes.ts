@@ -8,7 +8,7 @@ import { shareYjs } from 'lyre/yjs'
 import { Doc } from 'yjs'
 
 const [, , address = '127.0.0.1', port = '5670'] = process.argv
-const lyre = createLyre({ interface: address, beaconPort: Number(port) })
+const lyre = createLyre({ interface: address, beaconPort: Number(port), want: [] })
 const doc = new Doc()
 const notes = doc.getArray<string>('notes')
 shareYjs(lyre, 'example/notes', doc)

@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline'
 import { createLyre, text } from 'lyre'
 
-const lyre = createLyre({ interface: process.argv[2] ?? '127.0.0.1' })
+const lyre = createLyre({ interface: process.argv[2] ?? '127.0.0.1', want: [] })
 // Only programs that open the same channel get its messages. Groups and whispers of other programs
 // do not matter here.
 const polls = lyre.channel('example/polls')

@@ -4,7 +4,7 @@ import { startLyre, typedGroup } from 'lyre'
 import { openFeed } from 'lyre/feeds'
 import { network, Ring } from './shared.ts'
 
-const lyre = await startLyre({ name: 'bell', state: 'state/bell', ...network })
+const lyre = await startLyre({ name: 'bell', state: 'state/bell', want: [], ...network })
 const bell = typedGroup(lyre, 'BELL', Ring)
 const rings = await openFeed(lyre, 'rings', { schema: Ring })
 

@@ -2,7 +2,7 @@
 import { startLyre, typedGroup } from 'lyre'
 import { network, Ring } from './shared.ts'
 
-const lyre = await startLyre({ name: 'chime', ...network })
+const lyre = await startLyre({ name: 'chime', want: [], ...network })
 typedGroup(lyre, 'BELL', Ring).subscribe(({ value }) => {
   console.log(`ding dong at the ${value.door} door`)
 })

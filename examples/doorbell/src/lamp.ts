@@ -14,5 +14,5 @@ function set(isOn: boolean): string {
   return state
 }
 
-const lyre = await startLyre({ name: 'porch', ...network })
+const lyre = await startLyre({ name: 'porch', want: [], ...network })
 serve(lyre, lampService, { set })
