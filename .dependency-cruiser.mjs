@@ -11,11 +11,11 @@ const ORDER = {
   'protocol/peers/':
     'peer < effects.ts, elections.ts, members.ts, pending-connections.ts < delivery, liveness < dialling < groups.ts, options.ts < peer-machine-state.ts < rules < last-deliveries.ts, sync < harmony.ts',
   'src/':
-    'errors.ts + base + host < node < libraries < saved-key-file.ts < create.ts < index.ts < formats, json-lines, project, visitors < fleet, log-store < pipe',
+    'errors.ts + base + host < node < libraries < crash-after-stop.ts, saved-key-file.ts < create.ts < index.ts < formats, json-lines, project, visitors < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'close-reasons.ts, host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'node-addresses.ts, node-timer.ts, warnings < events < node-part.ts < advice, security < transport < discovery < run < channels, loops < descriptions, lists, log, values < diagnostics + health + metrics + status + tracing < options, public-node.ts, state < devices < siblings, wiring < driver.ts < burst-error.ts < congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-core.ts < starting, stopping, sync-waits.ts < node-assembly.ts < node-internals.ts < sibling-creation.ts < lyre.ts < collector, pairing, prometheus, typed',
+    'node-addresses.ts, node-timer.ts, warnings < events < node-part.ts < advice, security < transport < discovery < run < channels, loops < descriptions, lists, log, values < diagnostics + health + metrics + status + tracing < options, public-node.ts, state < devices < siblings, wiring < driver.ts < burst-error.ts, reunion.ts < congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-core.ts < starting, stopping, sync-waits.ts < node-assembly.ts < node-internals.ts < sibling-creation.ts < lyre.ts < collector, pairing, prometheus, typed',
   'sim/':
     'world < assertions.ts + devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < index.ts',
   'web/': 'shared < client, server < page',
@@ -39,7 +39,7 @@ const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** The engines of subcommands. They know neither flags nor the terminal. */
 const ENGINES = 'src/fleet/ src/log-store/ src/pipe/'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/create.ts src/saved-key-file.ts src/host/system/ src/formats/ src/json-lines/ src/visitors/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/create.ts src/crash-after-stop.ts src/saved-key-file.ts src/host/system/ src/formats/ src/json-lines/ src/visitors/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /**
  * Gives the entries to programs that are files, with a simulated machine in place of the real one
@@ -114,7 +114,7 @@ const IMPORTED_ONLY_BY = {
   'protocol/index.ts': 'sim/ web/',
   'src/host/disk/': 'src/host/system/ sim/',
   [SOCKETS]: `${ZEROMQ} sim/`,
-  'src/host/system/': `src/index.ts src/create.ts src/saved-key-file.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ src/fleet/common/versions.ts src/fleet/laptop/secret-record.ts ${PROGRAM_ENTRIES}`,
+  'src/host/system/': `src/index.ts src/create.ts src/crash-after-stop.ts src/saved-key-file.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ src/fleet/common/versions.ts src/fleet/laptop/secret-record.ts ${PROGRAM_ENTRIES}`,
 }
 
 /**
@@ -126,7 +126,8 @@ const PACKAGES = {
   'src/host/system/': 'node:* multicast-dns @noble/ciphers',
   'src/node/channels/ src/node/collector/ src/node/events/ src/node/log/ src/node/pairing/ src/node/status/ src/node/typed/':
     'eventemitter3',
-  'src/node/*.ts src/node/siblings/ src/node/wiring/': 'eventemitter3 uuid',
+  'src/node/*.ts': 'eventemitter3',
+  'src/node/siblings/ src/node/wiring/': 'uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`src/json-lines/ ${ENGINES} ${ZEROMQ}`]: 'node:*',
   'src/formats/': 'node:* fflate',

@@ -206,7 +206,15 @@ export class Simulation {
   createLyre(options: LyreOptions = {}, place: NodePlace = {}): Lyre {
     // A test awaits start() before it lets time pass.
     const all = { ...copyNodeOptions(options), searchMs: options.searchMs ?? 0 }
-    return this.#creator.createLyre(all, this.#machineAt(place))
+    return this.createSearchingLyre(all, place)
+  }
+
+  /**
+   * Like createLyre(), but with the default search, which takes virtual time.
+   * @internal
+   */
+  createSearchingLyre(options: LyreOptions, place: NodePlace = {}): Lyre {
+    return this.#creator.createLyre(options, this.#machineAt(place))
   }
 
   /**

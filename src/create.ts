@@ -2,17 +2,20 @@
 // exports if a program needs only a node.
 
 import { hideOwnSecrets } from './base/secret-redaction.ts'
+import { reportCrashAfterStop } from './crash-after-stop.ts'
 import { systemHost } from './host/system/index.ts'
+import { loosenHandles } from './host/system/node-handles.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
 import { userVariables } from './host/system/user-key-path.ts'
 import { usageWarningsOf } from './node/advice/usage-warnings.ts'
 import { listenerOf } from './node/events/library-listeners.ts'
 import { Lyre } from './node/lyre.ts'
-import { awaitedBy, noteSignal } from './node/node-internals.ts'
+import { SIGNAL_STEPS } from './node/node-internals.ts'
 import { withDevNetwork } from './node/options/dev-network.ts'
 import { withVariables } from './node/options/environment-options.ts'
 import { type KeyPlaces, readUserKey, withMachineKey } from './node/options/machine-key.ts'
 import type { LyreOptions } from './node/options/options.ts'
+import { copyNodeOptions } from './node/options/settings.ts'
 import { readKeyFile } from './node/security/key-file.ts'
 import type { NetworkKey } from './node/security/network-key.ts'
 import { savedKeyFile } from './saved-key-file.ts'
@@ -36,7 +39,10 @@ export function createLyre(options: LyreOptions = {}): Lyre {
   const readable = options?.log?.readable
   hideOwnSecrets(userVariables, Array.isArray(readable) ? readable : [])
   const sealed = withMachineKey(options, KEY_PLACES)
-  return new Lyre(withDevNetwork(sealed, userVariables), systemHost)
+  const all = withDevNetwork(sealed, userVariables)
+  const lyre = new Lyre(all, systemHost)
+  reportCrashAfterStop(lyre, copyNodeOptions(all))
+  return lyre
 }
 
 /**
@@ -48,11 +54,12 @@ export function createLyre(options: LyreOptions = {}): Lyre {
  *   on loopback. With
  *   `LYRE_OPEN=1`, only the option gives a key.
  * - It prints warnings to standard error, unless the program has a handler for `warning`.
- * - SIGINT, SIGTERM and SIGHUP stop the node. The process then has two more seconds, or ten if the
- *   program has a handler of its own, and ends by the signal. A second signal ends it at once. With
- *   `handleSignals: false`, the program owns the shutdown instead.
+ * - SIGINT and SIGTERM stop the node, and so does SIGHUP unless the program handles it. A handler
+ *   of the program can use the node until it calls stop(), or for five seconds. The process then
+ *   has two more seconds, or ten with such a handler, and ends by the signal. A second signal ends
+ *   it at once. With `handleSignals: false`, the program owns the shutdown instead.
  *
- * Add handlers before the next `await`, so that they get all events after the first `start`.
+ * Add handlers of messages before the next `await`, so that they miss none.
  * @throws UsageError if an option or a variable is wrong; the errors of start().
  */
 export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
@@ -63,7 +70,7 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
   const isPrinted = (warning: object): boolean => warning === mistakes.lastPrinted
   await startAsProgram(
     lyre,
-    { listen: listenerOf(lyre), noteSignal, awaitedBy, isPrinted },
+    { listen: listenerOf(lyre), ...SIGNAL_STEPS, loosenHandles, isPrinted },
     options,
   )
   return lyre

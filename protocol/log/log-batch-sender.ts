@@ -204,6 +204,22 @@ export class LogBatchSender {
   }
 
   /**
+   * Follows the records that the application has logged so far (harmony.md 6.14).
+   * @returns a function that gives the collectors which want them, until one has confirmed them.
+   */
+  watchTexts(): () => Uuid[] {
+    const goals = [...this.#own.levelBuffers].map(([level, levelBuffer]) => {
+      return { level, levelBuffer, position: levelBuffer.lastText }
+    })
+    return () => {
+      const open = goals.filter(({ levelBuffer, position }) => levelBuffer.seen < position)
+      return [...this.#readers.values()].flatMap(({ uuid, subscription }) =>
+        open.some(({ level }) => level <= subscription.level) ? uuid : [],
+      )
+    }
+  }
+
+  /**
    * Sets the earlier runs, restored from the state folder, whose records are sent before those of
    * the current run.
    */

@@ -145,6 +145,11 @@ export class Replica {
     return this.#fullBytes !== undefined
   }
 
+  /** Whether a holder has reported the same entries as this node has. */
+  get isMirrored(): boolean {
+    return this.holders().some(({ reported }) => reported.root === this.#table.allowed.root)
+  }
+
   /** The peers that keep the map on their disks. */
   holders(): Readonly<PeerSyncState>[] {
     return [...this.#peers.values()].filter(({ isHolder }) => isHolder)

@@ -4,7 +4,7 @@ import type { Uuid } from '../base/bytes.ts'
 import type { WireErrorCode } from '../base/errors.ts'
 import type { Claim } from '../devices/device.ts'
 import type { HeartbeatList, HeartbeatListRequest } from '../zmtp/indirect-heartbeat-commands.ts'
-import type { StallReport } from '../zmtp/stall-report.ts'
+import type { SessionNotes } from '../zmtp/session-mechanism.ts'
 import type { Frames } from '../zre/zre.ts'
 import type { ConnectionId } from './peer/connection-states.ts'
 import type { ResendableMessages } from './peer/mailbox.ts'
@@ -123,13 +123,11 @@ export interface Trace {
 }
 
 /** The data that a new connection needs to resume the session of an earlier one. */
-export interface Continuation {
+export interface Continuation extends SessionNotes {
   /** Messages that were written and may not have been read. */
   readonly resendable: ResendableMessages
   /** How many messages this node has received from the peer. */
   readonly received: number
-  /** Set if the messages in `resendable` did not get through over earlier connections. */
-  readonly stall?: StallReport | undefined
 }
 
 /** A task for the caller, or an event for the application. Handle all effects in order. */
@@ -150,6 +148,8 @@ export type Effect =
       readonly connection: ConnectionId
     }
   | { readonly type: 'close'; readonly connection: ConnectionId; readonly reason: string }
+  /** Send the ZMTP command STOPPING. Emitted only for Lyre peers. */
+  | { readonly type: 'stopping'; readonly connection: ConnectionId }
   /** Send this ZMTP command for indirect heartbeats. Emitted only for Lyre peers. */
   | {
       readonly type: 'heartbeat-list'

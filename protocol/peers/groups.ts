@@ -4,6 +4,7 @@
 // Spec: harmony.md 4.3, 4.9 and 7.2; elections.md.
 
 import type { Uuid } from '../base/bytes.ts'
+import { channelOfGroup, publicGroups, STOPPING_GROUP } from '../channels/channels.ts'
 import { Elections } from './elections.ts'
 import type { PeerRecord } from './peer/peer-record.ts'
 
@@ -89,11 +90,15 @@ export class Groups {
     if (peer.groups.size >= this.#limits.peerGroupsMax) return 'too-many'
     peer.join(group)
     this.#add(peer, group)
+    // It keeps its groups until its exit, but gets no more shouts (harmony.md 6.12).
+    if (group === STOPPING_GROUP)
+      for (const one of publicGroups(peer.groups)) this.#remove(peer, one)
     return 'joined'
   }
 
   /** @returns false if the peer was not in the group. */
   handleLeave(peer: PeerRecord, group: string): boolean {
+    if (peer.groups.has(STOPPING_GROUP) && channelOfGroup(group) === undefined) return false
     if (!peer.leave(group)) return false
     this.#remove(peer, group)
     return true
@@ -138,8 +143,9 @@ export class Groups {
   #remove(peer: PeerRecord, group: string): void {
     this.#leaders.handleLeave(group, peer.uuid)
     const members = this.#members.get(group)
+    if (!members?.delete(peer)) return
     this.#membershipCount--
-    if (members?.delete(peer) && members.size === 0) this.#members.delete(group)
+    if (members.size === 0) this.#members.delete(group)
   }
 }
 

@@ -8,6 +8,7 @@ import { isAddress } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { isAlmostDue, NEVER } from '../base/time.ts'
+import { STOPPING_GROUP } from '../channels/channels.ts'
 import type { Claim } from '../devices/device.ts'
 import type { Sender } from '../links/bytes-in-flight.ts'
 import { LITTLE_BYTES } from '../links/links.ts'
@@ -60,7 +61,7 @@ import {
   sweep,
 } from './rules/failure-detection.ts'
 import { advertisedEndpoint } from './rules/hello-exchange.ts'
-import { handleCommand } from './rules/incoming-messages.ts'
+import { addToGroup, handleCommand } from './rules/incoming-messages.ts'
 import { handleHeartbeatCommand } from './rules/indirect-heartbeats.ts'
 import { isEntering } from './rules/member-list-responder.ts'
 import {
@@ -79,6 +80,7 @@ import {
 import { discardMessages, forget } from './rules/peer-cleanup.ts'
 import { handleAnswer, startProbe } from './rules/probe-rules.ts'
 import { pingSuspects } from './rules/quiet-peer-pings.ts'
+import { notesFor } from './rules/session-notes.ts'
 import {
   MemberSync,
   type SyncContacts,
@@ -358,6 +360,13 @@ export class Harmony {
     const beginsSharing = isUnfinished && peer.resumable && peer.isUp
     if (connection === peer.inboundId || peer.detectsDeadConnections || beginsSharing)
       peer.liveness.handleData(state.now)
+  }
+
+  /** The program of a peer gets no more messages, although its stop goes on (harmony.md 6.12). */
+  handleStopping(connection: ConnectionId, now: number): void {
+    const state = this.#begin(now)
+    const peer = state.connections.peerAt(connection)
+    if (peer?.present) addToGroup(state, peer, STOPPING_GROUP)
   }
 
   /**
@@ -858,16 +867,14 @@ export class Harmony {
    * The token that a node needs to resume its session, and how many of its messages arrived here.
    */
   sessionWith(uuid: Uuid): KnownSession | undefined {
-    const { peers, pendingConnections, stalledSessions, now } = this.#state
+    const { peers, pendingConnections } = this.#state
     const peer = peers.get(uuid)
     // A peer that never dialled us has no token of its own, so use the token of the connection that
     // we dialled.
     const token =
       peer?.resumption.token ?? (peer?.hasValidHello ? peer.mailbox.resendable?.token : undefined)
-    if (peer !== undefined && token !== undefined) {
-      const stall = stalledSessions.claimFor(peer, now)
-      return { token, received: peer.resumption.received, ...(stall && { stall }) }
-    }
+    if (peer !== undefined && token !== undefined)
+      return { token, received: peer.resumption.received, ...notesFor(this.#state, peer) }
     const unheard = pendingConnections.tokenOf(uuid)
     return unheard === undefined ? undefined : { token: unheard, received: 0 }
   }
@@ -905,9 +912,10 @@ export class Harmony {
     state.connections.stop()
     for (const peer of state.peers.values()) {
       state.greeted.handleForgotten(peer)
+      // What was written to a connection may still arrive.
+      const lostAtStop = peer.isUp ? peer.mailbox.unhandledCount : discardMessages(state, peer)
       if (peer.isUp) sendGoodbye(state, peer)
-      else discardMessages(state, peer)
-      if (state.change(peer, 'end')) leave(state, peer, 'stop')
+      if (state.change(peer, 'end')) leave(state, peer, 'stop', { lostAtStop })
     }
 
     state.clear()

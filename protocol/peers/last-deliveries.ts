@@ -11,7 +11,7 @@ import type { ConnectionId } from './peer/connection-states.ts'
 import type { PeerRecord } from './peer/peer-record.ts'
 import type { TrackedKind } from './peer/tracked-sends.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
-import { requestZreConfirmation, sendAllLatest } from './rules/outgoing-messages.ts'
+import { requestZreConfirmation, sendAllLatest, sendZrePing } from './rules/outgoing-messages.ts'
 
 /** What a peer may not have received. */
 export interface Owed {
@@ -35,6 +35,14 @@ export interface DeliveryWatch {
   awaited(): AwaitedPeer[]
   /** The peers that awaited() has seen exit, or announce their stop, without a confirmation. */
   readonly exited: readonly Owed[]
+}
+
+/** A wait until one of several peers has confirmed something. */
+export interface FirstConfirmation {
+  /** The names of the peers that may still confirm. Empty once one has, or all are gone. */
+  awaited(): string[]
+  /** The names of the peers, if none has confirmed and all have vanished without a goodbye. */
+  vanished(): string[]
 }
 
 /** The positions that a peer has to confirm. */
@@ -80,7 +88,102 @@ export class LastDeliveries {
       mailbox.tracked.handleAnswer(position)
   }
 
+  /** The position behind the last value with `keepMs` that was sent to a peer. */
+  keptPositionOf(uuid: Uuid): number {
+    return this.#state.peers.get(uuid)?.mailbox.tracked.kept ?? 0
+  }
+
+  /**
+   * Asks all peers whether they still know this node (harmony.md 4.18).
+   * @returns a function that gives the names of those that have neither answered, nor entered
+   *   again, nor ended.
+   */
+  checkSessions(): () => string[] {
+    const state = this.#state
+    const checks = [...state.peers.values()]
+      .filter(({ present }) => present)
+      .map((peer) => {
+        sendZrePing(state, peer)
+        return { peer, name: peer.name, epoch: peer.epoch, pingCount: peer.mailbox.pingCount }
+      })
+
+    const isOpen = ({ peer, epoch, pingCount }: (typeof checks)[number]): boolean => {
+      // A peer that enters again may have a new record.
+      const record = state.peers.get(peer.uuid)
+      if (!record?.present) return record !== undefined && record.unreachable === undefined
+      const isSame = record === peer && peer.epoch === epoch
+      return isSame && (!peer.isUp || peer.mailbox.answerCount < pingCount)
+    }
+    return () => checks.filter(isOpen).map(({ name }) => name)
+  }
+
   // Before stop().
+
+  /**
+   * Tells Lyre peers that our program gets no more messages. A JOIN may wait behind a long upload,
+   * while this command comes before all further confirmations (harmony.md 6.12).
+   */
+  announceStop(): void {
+    for (const { present, resumable, inboundId: connection } of this.#state.peers.values()) {
+      if (present && resumable && connection !== undefined)
+        this.#state.effects.push({ type: 'stopping', connection })
+    }
+  }
+
+  /** Our program has not got a message of this peer, because the node stops (harmony.md 6.13). */
+  countUnhandled(uuid: Uuid): void {
+    const peer = this.#state.peers.get(uuid)
+    if (peer?.present) peer.countUnhandled()
+  }
+
+  /** The name of a peer that can hold data after this node has gone. Undefined for any other. */
+  recipientNameOf(uuid: Uuid): string | undefined {
+    const peer = this.#state.peers.get(uuid)
+    if (!peer?.present || isTransient(peer) || peer.groups.has(STOPPING_GROUP)) return undefined
+    return this.#state.stalledSessions.isHopeless(peer, this.#state.now) ? undefined : peer.name
+  }
+
+  /**
+   * Follows data that needs only one holder to outlive this node (harmony.md 6.14).
+   * @param goalOf the position that a peer has to confirm. Undefined while the data has yet to be
+   *   queued for it.
+   */
+  watchFirst(
+    uuids: readonly Uuid[],
+    goalOf: (uuid: Uuid) => number | undefined,
+  ): FirstConfirmation {
+    const state = this.#state
+    const peers = uuids
+      .flatMap((uuid) => state.peers.get(uuid) ?? [])
+      .filter(({ uuid }) => this.recipientNameOf(uuid) !== undefined)
+    const goals = new Map<PeerRecord, number>()
+    const open = new Map(peers.map((peer) => [peer, peer.epoch]))
+    let isExcused = false
+
+    const follow = (): void => {
+      for (const [peer, epoch] of open) {
+        const goal = goals.get(peer) ?? goalOf(peer.uuid)
+        const isConfirmed = goal !== undefined && goal <= peer.mailbox.confirmedContentCount
+        const isHere = peer.epoch === epoch && this.recipientNameOf(peer.uuid) !== undefined
+        const isLeaving = peer.groups.has(STOPPING_GROUP) || peer.hasSaidGoodbye
+        isExcused ||= isConfirmed || isLeaving
+
+        if (isConfirmed && !isLeaving) open.clear()
+        else if (!isHere || isLeaving) open.delete(peer)
+        else if (goal !== undefined && !goals.has(peer)) {
+          goals.set(peer, goal)
+          requestZreConfirmation(state, peer)
+        }
+      }
+    }
+    return {
+      awaited: () => {
+        follow()
+        return [...open.keys()].map(({ name }) => name)
+      },
+      vanished: () => (isExcused || open.size > 0 ? [] : peers.map(({ name }) => name)),
+    }
+  }
 
   /**
    * Sends the shouts with the policy `keep-latest` that still wait for their turn, because no later

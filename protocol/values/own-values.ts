@@ -110,7 +110,12 @@ export class OwnValues {
 
   /** Whether a present peer has been sent a value of this key. */
   isShared(key: string): boolean {
-    return [...this.#readers.values()].some(({ held }) => held.has(key))
+    return this.holdersOf(key).length > 0
+  }
+
+  /** The peers that have been sent the value of this key. */
+  holdersOf(key: string): Uuid[] {
+    return [...this.#readers].flatMap(([uuid, { held }]) => (held.has(key) ? uuid : []))
   }
 
   /** Whether a peer wants the value of this key, and has been sent none. */

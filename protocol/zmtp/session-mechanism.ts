@@ -29,6 +29,8 @@ const HEARTBEAT_LIST_PROPERTY = 'X-Lyre-Roll'
  * (zmtp.md 10).
  */
 const STATUS_PROPERTY = 'X-Lyre-Status'
+/** The property by which a side says that its program gets no more messages (zmtp.md 11.2). */
+const STOPPING_PROPERTY = 'X-Lyre-Stopping'
 /** The size of a token. */
 export const TOKEN_BYTES = 32
 const NONCE_BYTES = 16
@@ -42,13 +44,19 @@ export type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array
  */
 export type SessionToken = string
 
+/** What a side says about itself when it resumes a session. */
+export interface SessionNotes {
+  /** Set if the messages of this side do not get through (zmtp.md 10.2). */
+  readonly stall?: StallReport | undefined
+  /** Whether its program gets no more messages (zmtp.md 11.2). */
+  readonly isStopping?: boolean | undefined
+}
+
 /** One side's state of a session. */
-export interface KnownSession {
+export interface KnownSession extends SessionNotes {
   readonly token: SessionToken
   /** How many messages of the other side arrived. */
   readonly received: number
-  /** Set if the messages of this side do not get through. */
-  readonly stall?: StallReport | undefined
 }
 
 /** The result of the handshake. */
@@ -94,7 +102,7 @@ export class DiallingMechanism implements Mechanism {
     this.#session = session
     this.#token = random(TOKEN_BYTES)
     this.#offer = session && offerOf(random(NONCE_BYTES), session.received)
-    const others = propertiesOf(this.#offer ?? this.#token, session?.stall)
+    const others = propertiesOf(this.#offer ?? this.#token, session)
     this.#null = new NullMechanism({ socketType: 'DEALER', identity, others })
   }
 
@@ -152,7 +160,7 @@ export class AcceptingMechanism implements Mechanism {
    */
   #isWaiting = false
   #expected: Uint8Array | undefined
-  #stall: StallReport | undefined
+  #notes: SessionNotes | undefined
   agreement: Agreement | undefined
 
   constructor(options: AcceptingOptions) {
@@ -173,7 +181,7 @@ export class AcceptingMechanism implements Mechanism {
     const theirs = new NullMechanism({ socketType: 'ROUTER', identity })
     theirs.handleCommand(command)
     const answer = this.#answer(theirs.peer as Metadata)
-    const others = answer && propertiesOf(answer, this.#stall)
+    const others = answer && propertiesOf(answer, this.#notes)
     this.#null = new NullMechanism({ socketType: 'ROUTER', identity, ...(others && { others }) })
     this.#null.handleCommand(command)
   }
@@ -205,7 +213,7 @@ export class AcceptingMechanism implements Mechanism {
     const session = uuid === undefined ? undefined : sessionWith(uuid)
     if (session === undefined) return NO_BYTES
     const { token, received } = session
-    this.#stall = session.stall
+    this.#notes = session
     const ours = offerOf(random(NONCE_BYTES), received)
     const key = octetsOf(token)
     this.#expected = prove(key, proofText('mailbox', offer, ours))
@@ -215,22 +223,23 @@ export class AcceptingMechanism implements Mechanism {
   }
 }
 
-/** The stall that the other side reports in its handshake. */
-export function stallReportOf(metadata: Metadata): StallReport | undefined {
+/** What the other side says about itself in its handshake. */
+export function notesOf(metadata: Metadata): SessionNotes {
   const status = metadata.get(STATUS_PROPERTY.toLowerCase())
-  return status && decodeStallReport(status)
+  return {
+    stall: status && decodeStallReport(status),
+    isStopping: metadata.has(STOPPING_PROPERTY.toLowerCase()),
+  }
 }
 
-function propertiesOf(
-  session: Uint8Array,
-  stall: StallReport | undefined,
-): Map<string, Uint8Array> {
-  return new Map([
+function propertiesOf(session: Uint8Array, notes: SessionNotes = {}): Map<string, Uint8Array> {
+  const properties = new Map([
     [SESSION_PROPERTY, session],
     [PROGRESS_PROPERTY, NO_BYTES],
     [HEARTBEAT_LIST_PROPERTY, NO_BYTES],
-    [STATUS_PROPERTY, encodeStallReport(stall)],
+    [STATUS_PROPERTY, encodeStallReport(notes.stall)],
   ])
+  return notes.isStopping ? properties.set(STOPPING_PROPERTY, NO_BYTES) : properties
 }
 
 /** Converts bytes to a token. */

@@ -90,14 +90,16 @@ export const ZMTP_LIMITS: ZmtpLimits = {
 /** A PONG repeats at most this many bytes of the PING's context (zmtp.md 5.2). */
 export const PING_CONTEXT_BYTES_MAX = 16
 
+/** A command between Lyre nodes (zmtp.md 9 and 11). */
+export type PeerCommand = HeartbeatListRequest | HeartbeatList | { readonly type: 'stopping' }
+
 /** An event of a connection. The message of `error` is written for people. */
 export type ZmtpEvent =
   | { readonly type: 'ready'; readonly identity: Uint8Array; readonly metadata: Metadata }
   | ZmtpMessage
   | { readonly type: 'pong'; readonly context: Uint8Array }
   | Subscription
-  | HeartbeatListRequest
-  | HeartbeatList
+  | PeerCommand
   /**
    * Several frames were read without an event. There may be more to read, but let other connections
    * read first.
@@ -132,6 +134,7 @@ const OUR_PING = new Writer().bytes(PING).u16(0).finish()
 const PONG = commandName('PONG')
 const ROLL_CALL = commandName('ROLLCALL')
 const ROLL = commandName('ROLL')
+const STOPPING = commandName('STOPPING')
 
 /**
  * One whole message. Each connection reuses one object, so its content is valid only until the next
@@ -431,11 +434,12 @@ export class ZmtpConnection {
     this.#pong(NO_BYTES)
   }
 
-  /**
-   * Queues a request for the other side's heartbeat list, or our own list (zmtp.md 9). The
-   * connection has to be ready.
-   */
-  sendHeartbeatCommand(command: HeartbeatListRequest | HeartbeatList): void {
+  /** Queues a command for a Lyre node. The connection has to be ready. */
+  sendPeerCommand(command: PeerCommand): void {
+    if (command.type === 'stopping') {
+      this.#writer().command(STOPPING, NO_BYTES)
+      return
+    }
     this.#writer().command(
       command.type === 'heartbeat-list' ? ROLL : ROLL_CALL,
       encodeHeartbeatCommand(command),
@@ -726,6 +730,7 @@ export class ZmtpConnection {
     } else if (this.#publishes) {
       return subscriptionInCommand(body, this.#limits.topicBytesMax)
     } else if (this.#socketType === 'ROUTER' || this.#socketType === 'DEALER') {
+      if (begins(body, STOPPING)) return { type: 'stopping' }
       if (begins(body, ROLL))
         return decodeHeartbeatCommand('heartbeat-list', body.subarray(ROLL.length))
       if (begins(body, ROLL_CALL))

@@ -2,6 +2,7 @@
 // history, not from the nodes themselves.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
+import { publicGroups, STOPPING_GROUP } from '../../protocol/channels/channels.ts'
 import type { ExitCause } from '../../protocol/peers/peer/peer-record.ts'
 import type { LyreEvent } from '../../src/node/events/events.ts'
 import type { NetworkKey } from '../../src/node/security/network-key.ts'
@@ -189,6 +190,10 @@ export class CheckedNodes {
     } else if (event.type === 'join') {
       if (session.groups === NO_GROUPS) session.groups = new Set()
       ;(session.groups as Set<string>).add(event.group)
+      // A peer that stops keeps its groups in its events, but is no longer a member.
+      if (event.group === STOPPING_GROUP)
+        for (const group of publicGroups(session.groups))
+          (session.groups as Set<string>).delete(group)
     } else if (event.type === 'leave') {
       ;(session.groups as Set<string>).delete(event.group)
     } else if (event.type === 'evasive') session.wasEvasive = true

@@ -54,7 +54,7 @@ export class RunNodes {
     for (let index = 0; index < count; index++) {
       const headers = { [SLOT_HEADER]: `${index}` }
       const place = { machine: machineOf(index), subnet: subnets }
-      const lyre = simulation.createLyre({ headers, ...options(index) }, place)
+      const lyre = simulation.createSearchingLyre({ headers, ...options(index) }, place)
       const slot: NodeSlot = { index, lyre, state: 'stopped', asleep: false }
       slots.push(slot)
       prepare(slot)

@@ -4,7 +4,6 @@
 // A plan is plain JSON, and the same plan repeats the run.
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
-import { LISTEN_MS } from '../../protocol/peers/dialling/discovery-progress.ts'
 import { checkInteger } from '../../src/base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../src/errors.ts'
@@ -435,8 +434,7 @@ class RunInProgress {
       count: nodes,
       subnets: this.#workload.subnets,
       options: (index) => ({
-        // Unlike createLyre(), a simulation has no search by default.
-        ...(plan.bareNodes ? { isInternal: true } : { searchMs: LISTEN_MS }),
+        ...(plan.bareNodes && { isInternal: true }),
         ...this.#applicationFaults.options(this.#workload.options(index)),
         ...(wire !== undefined && { wire }),
         ...this.#logOptions(index),
@@ -444,8 +442,6 @@ class RunInProgress {
       prepare: (slot) => {
         // A node prints its advice to the program if nothing listens.
         slot.lyre.on('warning', () => {})
-        // A reader of events() subscribes to values, and must not change the run by that.
-        if (!plan.bareNodes && plan.workload !== 'obvious') slot.lyre.on('value', () => {})
         this.#workload.prepare(slot)
         this.#applicationFaults.prepare(slot.lyre)
       },

@@ -212,6 +212,8 @@ export function outside<Result>(act: () => Result): Result {
 
 /** The execution context of one process. */
 export class ExecutionContext {
+  /** The timers of the program that have yet to fire. */
+  readonly timeouts = new Set<{ hasRef(): boolean }>()
   readonly name: string
   /** The name of its machine. */
   hostname: string

@@ -88,6 +88,7 @@ export class Timeout {
     if (this.#isClosed || this.#executionContext.isOver) return this
     const { clock } = this.#executionContext
     const setCount = ++this.#setCount
+    this.#executionContext.timeouts.add(this)
     const fire = () => {
       if (setCount === this.#setCount) this.#fire()
     }
@@ -102,6 +103,7 @@ export class Timeout {
 
   close(): this {
     this.#isClosed = true
+    this.#executionContext.timeouts.delete(this)
     this.#setCount++
     this.#cancel?.()
     this.#forgetNumber()
@@ -139,6 +141,7 @@ export class Timeout {
   }
 
   #fire(): void {
+    this.#executionContext.timeouts.delete(this)
     if (this.#repeats) this.refresh()
     else this.#forgetNumber()
     this.#resource.runInAsyncScope(() =>

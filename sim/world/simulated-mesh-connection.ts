@@ -7,12 +7,13 @@ import { KeyMismatchError, WireError } from '../../protocol/base/errors.ts'
 import type { Continuation } from '../../protocol/peers/effects.ts'
 import type { ResendableMessages } from '../../protocol/peers/peer/mailbox.ts'
 import { isContent } from '../../protocol/peers/peer/queued-message.ts'
-import type {
-  HeartbeatList,
-  HeartbeatListRequest,
-} from '../../protocol/zmtp/indirect-heartbeat-commands.ts'
-import { type SessionToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/session-mechanism.ts'
-import type { StallReport } from '../../protocol/zmtp/stall-report.ts'
+import {
+  type SessionNotes,
+  type SessionToken,
+  TOKEN_BYTES,
+  tokenOf,
+} from '../../protocol/zmtp/session-mechanism.ts'
+import type { PeerCommand } from '../../protocol/zmtp/zmtp.ts'
 import type { ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Host } from '../../src/host/host.ts'
 import type { Membership } from '../../src/node/security/membership.ts'
@@ -41,7 +42,7 @@ interface Greeting {
   readonly newToken: SessionToken | undefined
   readonly continues: boolean
   readonly received: number
-  readonly stall: StallReport | undefined
+  readonly notes: SessionNotes
   /**
    * Replaces the handshake in which both sides of a sealed network prove that they have the network
    * key.
@@ -97,7 +98,7 @@ function greetingOf(
     newToken,
     continues: continues !== undefined,
     received,
-    stall: continues?.stall,
+    notes: copyNotes(continues),
   }
   return { type: 'greeting', uuid, ...session, membership }
 }
@@ -167,7 +168,7 @@ class SimulatedMeshConnection extends MeshConnection {
     const dialled = this.direction === 'dialled' ? ours : theirs
     const token = continues ? dialled.token : dialled.newToken
     const agreement =
-      token === undefined ? undefined : { continues, token, told, read, stall: theirs.stall }
+      token === undefined ? undefined : { continues, token, told, read, ...theirs.notes }
     return { type: 'ready', uuid, agreement, claim }
   }
 
@@ -181,7 +182,7 @@ class SimulatedMeshConnection extends MeshConnection {
       newToken: undefined,
       continues: isKnown,
       received,
-      stall: known?.stall,
+      notes: copyNotes(known),
     }
     this.greet({ type: 'greeting', uuid: own, ...session, membership })
     this.writeOutput()
@@ -251,7 +252,7 @@ class SimulatedMeshConnection extends MeshConnection {
     this.#sendControl({ type: 'pong', number: undefined }, PING_BYTES)
   }
 
-  sendHeartbeatCommand(command: HeartbeatListRequest | HeartbeatList): void {
+  sendPeerCommand(command: PeerCommand): void {
     this.#sendControl(command, ROLL_BYTES + ('ids' in command ? 4 * command.ids.length : 0))
   }
 
@@ -396,4 +397,8 @@ function bytesOf(message: ZreMessage): number {
   }
 
   return bytes
+}
+
+function copyNotes({ stall, isStopping }: SessionNotes = {}): SessionNotes {
+  return { stall, isStopping }
 }

@@ -65,12 +65,14 @@ export interface Host {
    * Keeps telling the machine's updater that a node's event loop runs. Only the programs of
    * `lyre install` have it.
    * @param timers fire together with the node's own, which saves wake-ups.
+   * @param isSearching whether start() still searches for peers.
    * @returns a function that ends the heartbeat.
    */
   startHeartbeat?(
     uuid: string,
     name: string,
     timers?: { schedule(ms: number, callback: () => void): () => void },
+    isSearching?: () => boolean,
   ): () => void
 }
 

@@ -99,6 +99,8 @@ export type {
   EndWarning,
   Exit,
   ReportUnsent,
+  RunningWork,
+  Sharing,
   Unsent,
 } from '../node/run/stop-tasks.ts'
 export { hasPrivateKey } from '../node/security/private-keys.ts'
@@ -142,6 +144,16 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
 }
 
 /**
+ * After a signal, a process without other work stays while its program awaits a result.
+ * @returns a function that removes `isWaiting`.
+ */
+export function addResultWait(lyre: Lyre, isWaiting: () => boolean): () => void {
+  const { resultWaits } = INTERNALS.require(lyre)
+  resultWaits.add(isWaiting)
+  return () => void resultWaits.delete(isWaiting)
+}
+
+/**
  * Like `lyre.values()`, but without the warning `list-incomplete`, because the library follows
  * later changes itself. It does not count as a read of the program either.
  */
@@ -155,6 +167,7 @@ export {
   heldEventsOf,
   peerChannelsOf,
   settingsOf,
+  settleWaits,
   wantUnseen,
   workContextOf,
 } from '../node/node-internals.ts'

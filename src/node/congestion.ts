@@ -10,6 +10,7 @@ import type { Frames } from '../../protocol/zre/zre.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import type { Clock } from '../host/host.ts'
 import { BurstError } from './burst-error.ts'
+import type { Reunion } from './reunion.ts'
 
 /** The peers that a program waits for. */
 interface Receivers {
@@ -23,11 +24,14 @@ const TURN_MS_MAX = 1_000
 /** Reading the clock takes a fifth of the time of a small message, so fast loops skip it. */
 const FAST_CALLS = 16
 const FAST_MS = 1
+/** So much may wait for the peers to come back after a long block. */
+const HELD_BYTES_MAX = 65_536
 
 export class Congestion {
   readonly #harmony: Harmony
   readonly #clock: Clock
   readonly #waiters: Waiters
+  readonly #reunion: Reunion
   /** The peers whose queues were congested before this turn. Undefined until a message waits. */
   #congestedBefore: ReadonlySet<Uuid> | undefined
   /** When this turn of a sending loop has lasted too long. Undefined until the loop first asks. */
@@ -37,7 +41,8 @@ export class Congestion {
   #checkedAt = -NEVER
   #skipCount = 0
 
-  constructor(harmony: Harmony, clock: Clock, waiters: Waiters) {
+  constructor(harmony: Harmony, clock: Clock, waiters: Waiters, reunion: Reunion) {
+    this.#reunion = reunion
     this.#harmony = harmony
     this.#clock = clock
     this.#waiters = waiters
@@ -98,6 +103,7 @@ export class Congestion {
   }
 
   #isQueueLong(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {
+    if (this.#reunion.bytes > HELD_BYTES_MAX) return true
     // The first check is cheap, and needs no time.
     if (!this.#harmony.congested(uuid, group, true)) return false
     return this.#harmony.congested(uuid, group, everyMember, this.#clock.now())

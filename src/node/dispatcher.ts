@@ -3,6 +3,7 @@
 
 import { EventEmitter } from 'eventemitter3'
 import { channelOfGroup, STARTING_GROUP } from '../../protocol/channels/channels.ts'
+import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { CallSite } from '../base/call-site.ts'
 import { BurstError } from './burst-error.ts'
 import type { Channels } from './channels/channels.ts'
@@ -13,6 +14,8 @@ import { EventStream } from './events/event-stream.ts'
 import type { HandlerEvent, LyreEvent, ReceivedMessage } from './events/events.ts'
 import { HeardEvents } from './events/heard-events.ts'
 import { HeldEvents, type ProgramEvent } from './events/held-events.ts'
+import { LateReaders, STREAM } from './events/late-readers.ts'
+import { describeState } from './events/present-state.ts'
 import { WatchedListeners } from './events/watched-listeners.ts'
 import type { PublicNode } from './public-node.ts'
 import type { WarningEvent } from './warnings/warning-event.ts'
@@ -39,6 +42,7 @@ const { emit: emitToProgram } = EventEmitter.prototype
 /** The events of one node. */
 export class Dispatcher {
   readonly held = new HeldEvents((event) => this.#deliver(event))
+  readonly lateReaders: LateReaders
   readonly backlogs: Backlogs
   readonly heardEvents: HeardEvents
   readonly watchedListeners: WatchedListeners
@@ -51,12 +55,18 @@ export class Dispatcher {
   readonly #warnings: Warnings
   readonly #streams = new Set<EventStream>()
 
-  /** @param observers the features that follow the events, in the order in which they get each. */
+  /**
+   * @param features `observers` follow the events, in the order in which they get each. `values`
+   *   lists the present values of peers.
+   */
   constructor(
     lyre: PublicNode,
     node: NodeContext,
     driver: Driver,
-    observers: () => readonly (EventObserver | undefined)[],
+    {
+      observers,
+      values,
+    }: { observers(): readonly (EventObserver | undefined)[]; values(): PeerValue[] },
   ) {
     this.#lyre = lyre
     this.#node = node
@@ -66,6 +76,15 @@ export class Dispatcher {
       (uuid) => node.harmony.peer(uuid),
       (event) => this.emit(event),
     )
+    this.lateReaders = new LateReaders(this.held, !node.settings.isInternal, {
+      describeState: () => describeState(node.harmony.peers(), values(), this.held.waiting),
+      defer: (catchUp) =>
+        node.host.clock.defer(() => {
+          node.work.outside(catchUp)
+          this.#settle()
+        }),
+      surface: (error) => this.surface(error),
+    })
     this.#warnings = new Warnings(lyre, node.problems)
     this.backlogs = new Backlogs({
       warnings: this.#warnings,
@@ -87,6 +106,11 @@ export class Dispatcher {
   /** Whether the program gets the events of values. */
   get followsValues(): boolean {
     return this.#streams.size > 0 || this.#lyre.listenerCount('value') > 0
+  }
+
+  /** The streams of events() that something is known to read. */
+  get loops(): EventStream[] {
+    return [...this.#streams].filter(({ backlog }) => backlog?.isRead)
   }
 
   /**
@@ -111,6 +135,8 @@ export class Dispatcher {
     } else {
       this.#streams.add(stream)
       signal?.addEventListener('abort', end)
+      if (site !== undefined)
+        this.lateReaders.add(STREAM, (event) => this.#streams.has(stream) && stream.push(event))
     }
     return stream
   }
@@ -178,16 +204,25 @@ export class Dispatcher {
   /** Gives an event to the libraries, and then to the program. */
   emit(event: ProgramEvent): void {
     if (this.#node.listeners.emit(event.type, event)) this.#node.hooks?.handleWake()
-    if (this.#node.lifecycle.current.isAnnounced && WITHHELD_AFTER_STOP.has(event.type))
-      this.#settle()
+    const run = this.#node.lifecycle.current
+    if (run.stage !== 'running' && run.isAnnounced && WITHHELD_AFTER_STOP.has(event.type))
+      this.#withhold(event)
     else if (this.held.isActive && event.type !== 'start') this.held.add(event)
     else this.#deliver(event)
     if (this.held.isActive) this.#node.waiters.settle()
   }
 
+  #withhold(event: ProgramEvent): void {
+    if ('content' in event) this.#node.harmony.lastDeliveries.countUnhandled(event.peer.uuid)
+    this.#settle()
+  }
+
   /** Gives the program the event `stop`. A long stop does that while it is still under way. */
   emitStop(): void {
-    this.#node.work.outside(() => this.held.add({ type: 'stop' }))
+    this.#node.work.outside(() => {
+      this.lateReaders.catchUp()
+      this.held.add({ type: 'stop' })
+    })
   }
 
   /** Gives features and libraries the event `stop`, at the end of a run. */

@@ -35,6 +35,8 @@ export interface DriverHandlers {
    * @returns how long the machine slept.
    */
   readonly checkAddresses: (now: number) => number
+  /** The process has not run for so long that peers may have forgotten the node. */
+  readonly stoodStill: () => void
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
 }
@@ -52,6 +54,7 @@ export class Driver {
   readonly #emit: (event: LyreEvent) => void
   readonly #handlers: DriverHandlers
   #running: Running | undefined
+  readonly #standstillMs: number
   #isDraining = false
   /**
    * The earliest timeout of all parts. It is cached, so that they are not polled for each message.
@@ -62,7 +65,7 @@ export class Driver {
    * number for each message.
    */
   #lastNow: number
-  /** How many more commands may reuse `#lastNow` before the clock is read again. */
+  /** The commands since the last write. */
   #commandCount = 0
 
   constructor(node: NodeContext, parts: NodeParts, handlers: DriverHandlers) {
@@ -71,23 +74,23 @@ export class Driver {
     this.#waiters = node.waiters
     this.#emit = handlers.emit
     this.#handlers = handlers
+    this.#standstillMs = node.settings.expiredTimeoutMs * STANDSTILL_SHARE
     this.#lastNow = Number.NEGATIVE_INFINITY
   }
 
   /** The current time. It is remembered, so that the time passed to Harmony never goes back. */
   now(): number {
-    this.#lastNow = this.#node.host.clock.now()
-    return this.#lastNow
+    return this.#since(this.#node.host.clock.now())
   }
 
   /**
    * A cached time for whispers and shouts, because reading the clock takes as long as sending a
-   * small message. The time only matters if a mailbox is too full.
+   * small message. The first commands of a turn read it, because the program may block between
+   * them.
    */
   commandTime(): number {
-    if (this.#commandCount-- > 0) return this.#lastNow
-    this.#commandCount = COMMANDS_AT_ONCE - 1
-    return this.now()
+    const count = this.#commandCount++
+    return count < COMMANDS_AT_ONCE || count % COMMANDS_AT_ONCE === 0 ? this.now() : this.#lastNow
   }
 
   /** Sends the effects to this network from now on. Undefined when it is closed. */
@@ -154,7 +157,10 @@ export class Driver {
         break
       // A heartbeat list, or a request for one.
       case 'heartbeat-list':
-        mesh?.heartbeatCommand(effect.connection, effect.command)
+        mesh?.peerCommand(effect.connection, effect.command)
+        break
+      case 'stopping':
+        mesh?.peerCommand(effect.connection, { type: 'stopping' })
         break
       case 'dial':
         this.#dial(mesh, effect)
@@ -246,8 +252,10 @@ export class Driver {
         }
         this.#drain()
       },
-      heartbeatCommand: (connection, command, readAt) => {
-        harmony.handleHeartbeatList(connection, command, this.#since(readAt))
+      peerCommand: (connection, command, readAt) => {
+        const now = this.#since(readAt)
+        if (command.type === 'stopping') harmony.handleStopping(connection, now)
+        else harmony.handleHeartbeatList(connection, command, now)
         this.#drain()
       },
       batchRead: () => this.#arm(),
@@ -268,8 +276,11 @@ export class Driver {
    * back.
    */
   #since(readAt: number): number {
-    if (readAt > this.#lastNow) this.#lastNow = readAt
-    return this.#lastNow
+    const lastNow = this.#lastNow
+    if (readAt <= lastNow) return lastNow
+    this.#lastNow = readAt
+    if (readAt - lastNow > this.#standstillMs) this.#handlers.stoodStill()
+    return readAt
   }
 
   // Time.
@@ -316,6 +327,8 @@ export class Driver {
 
 /** How many commands share one reading of the clock. */
 const COMMANDS_AT_ONCE = 32
+/** After a block of this share of the expired timeout, peers may have forgotten the node. */
+const STANDSTILL_SHARE = 0.9
 
 /**
  * Whether a group belongs to the application and not to a channel. Logs and metrics leave out the

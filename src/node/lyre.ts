@@ -24,11 +24,7 @@ import { captureSite } from '../base/call-site.ts'
 import { noteLogged } from '../base/failure-observer.ts'
 import type { Content } from '../base/message-content.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
-import {
-  refuseUnknownOptions,
-  warnOfMqttPattern,
-  warnOfUnknownEvent,
-} from '../base/unknown-options.ts'
+import { refuseUnknownOptions, warnOfUnknownEvent } from '../base/unknown-options.ts'
 import { noteStandby } from '../base/work-observer.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, Host } from '../host/host.ts'
@@ -59,7 +55,7 @@ import { createSubfolder } from './state/subfolders.ts'
 import type { StatusWatch } from './status/status-watches.ts'
 import { awaitStart } from './sync-waits.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
-import { checkSubscriptions } from './values/own-subscriptions.ts'
+import { checkSubscriptions, refuseForeignWildcards } from './values/own-subscriptions.ts'
 import type { OwnValue, ValueOptions } from './values/values.ts'
 import { VALUES_CHANNEL } from './values/values.ts'
 import type { WarningEvent } from './warnings/warning-event.ts'
@@ -240,13 +236,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Joins the network. Resolves once the node has met all running nodes, and after `searchMs` at
-   * the latest. Listeners that you add right after the `await` miss no event. A started node stays
-   * as it is.
+   * Joins the network. Resolves once the node has met all running nodes, or has searched for
+   * `searchMs`. A started node stays as it is.
    * If the machine has no interface, the node starts with the warning `no-interface`, and joins
    * when one comes up.
    * @param options if `signal` is aborted, the node stops again and start() rejects with the
-   *   signal's reason.
+   *   signal's reason. But once the sockets are open, a timeout only ends the search.
    * @throws UsageError if no interface fits the option `interface` or `scan`, or if this is a
    *   sibling whose parent does not run; NetworkError if a port is in use.
    */
@@ -254,7 +249,6 @@ export class Lyre extends EventEmitter<LyreEvents> {
     refuseUnknownOptions('start()', options, { signal: true })
     const { signal } = options
     checkSignal(signal)?.throwIfAborted()
-    if (this.#core.settings.want?.length) this.#node.openValues()
     const { family } = this.#node
     family?.siblings.add(family.node)
     try {
@@ -264,14 +258,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
       this.#leaveFamily()
       throw error
     }
-    if (!signal?.aborted) return
+    // A time limit is for the wait for an interface, and is no reason to fail after it.
+    if (!signal?.aborted || signal.reason?.name === 'TimeoutError') return
     await this.stop()
     signal.throwIfAborted()
   }
 
   /**
-   * Waits until peers have confirmed the program's messages or have exited, says goodbye and leaves
-   * the network. Running calls, rounds of every() and handlers of feeds get 30 seconds to return.
+   * Waits until peers have confirmed the program's messages and kept data or have exited, says
+   * goodbye and leaves the network. Running calls, rounds of every(), the work of a leader and
+   * handlers of feeds get 30 seconds to return.
    * Without `lingerMs`, the event `stop` does not wait for confirmations, calls or rounds.
    * Afterwards the node no longer keeps the process alive. You can start it again; it is then in
    * the same groups. Its siblings stop with it. It also ends the waits of a start().
@@ -429,10 +425,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * The peers' values that this node has now: those of a key, of a pattern such as `room/*`, or all
-   * that it subscribes to. Right after start(), the list is complete. A node without the option
-   * `want` then ends the exchange of values until its first call of set(), values(), want(),
-   * events() or `on('value')`. After that they arrive a moment later. Use findValues() to wait for
-   * them.
+   * that it subscribes to. From the end of start() on, the list has the values of all nodes that
+   * have answered. findValues() also names those that have not.
    */
   values<Value = unknown>(key?: string): PeerValue<Value>[] {
     return this.#node.openLists().snapshot(this.#listOfValues<Value>(key))
@@ -451,7 +445,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   #listOfValues<Value>(key: string | undefined): List<PeerValue<Value>> {
     checkType('the key or pattern', key, 'string')
-    if (key !== undefined) warnOfMqttPattern(this, key)
+    if (key !== undefined) refuseForeignWildcards(key)
     this.#node.handleRead(key)
     return {
       snapshotName: 'values()',
@@ -473,7 +467,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if a key is wrong, or above 128 different subscriptions.
    */
   want(keys: string | readonly string[]): () => void {
-    const subscriptions = checkSubscriptions(keys, this)
+    const subscriptions = checkSubscriptions(keys)
     for (const key of subscriptions) this.#node.handleRead(key)
     return this.#node.openValues().want(subscriptions)
   }
@@ -502,7 +496,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
     context?: unknown,
   ): this {
     this.#handleListener(type, handler)
-    return super.on(type, this.#events.watchedListeners.wrap(handler), context)
+    const listener = this.#events.watchedListeners.wrap(handler) as (event: unknown) => void
+    this.#events.lateReaders.add(type, (event) => {
+      if (super.listeners(type).includes(listener)) listener.call(context ?? this, event)
+    })
+    return super.on(type, listener, context)
   }
 
   override once<Type extends keyof LyreEvents>(
@@ -511,6 +509,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     context?: unknown,
   ): this {
     this.#handleListener(type, handler)
+    this.#events.lateReaders.add(type, undefined)
     return super.once(type, this.#events.watchedListeners.wrap(handler), context)
   }
 
@@ -784,7 +783,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * All events from now on: `for await (const event of lyre.events({ signal }))`. The loop ends
+   * All events from now on, and at the first call also the present peers, groups and values:
+   * `for await (const event of lyre.events({ signal }))`. The loop ends
    * after `stop`, or when the signal is aborted. If the loop falls behind, congested() becomes true
    * at its senders. If they go on, it misses events and gets an `overrun` with their number, and
    * the node warns once.
@@ -795,7 +795,6 @@ export class Lyre extends EventEmitter<LyreEvents> {
     checkObject('options', options)
     refuseUnknownOptions('events()', options, { signal: true })
     noteStandby(true)
-    if (this.#node.wantsValuesUnasked) this.#node.openValues()
     return this.#events.openStream(checkSignal(options.signal), captureSite(this.events))
   }
 

@@ -27,6 +27,7 @@ import type { MetricSource } from './metrics/library-metrics.ts'
 import type { NodeCore } from './node-core.ts'
 import { LIMITS, type Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
+import { Reunion } from './reunion.ts'
 import type { Linger, Run } from './run/run.ts'
 import { Sender } from './sender.ts'
 import type { SiblingNode, SiblingNodes } from './siblings/sibling-nodes.ts'
@@ -35,6 +36,7 @@ import { searchAtStart } from './starting/start-search.ts'
 import { startRun } from './starting/startup.ts'
 import { StatusReporter } from './status/status-reporter.ts'
 import { StatusWatches } from './status/status-watches.ts'
+import { finishLoops } from './stopping/last-messages.ts'
 import { endAtExit } from './stopping/process-exit.ts'
 import { Shutdown } from './stopping/shutdown.ts'
 import { StopDeadlines } from './stopping/stop-deadlines.ts'
@@ -43,7 +45,7 @@ import { ValueDelivery } from './stopping/value-delivery.ts'
 import { awaitStart, awaitSync } from './sync-waits.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
-import { LIBRARY_PREFIX, VALUES_CHANNEL, Values } from './values/values.ts'
+import { LIBRARY_PREFIX, Values } from './values/values.ts'
 import { FAILURE_LOGS } from './warnings/log-failure.ts'
 import { NodeContext } from './wiring/node-context.ts'
 import { NodeParts } from './wiring/node-parts.ts'
@@ -63,12 +65,12 @@ export class NodeAssembly {
    * browser tab or an MQTT device: it stops because that is gone, so no answer will come.
    */
   awaitsRequests = true
+  /** Each says whether the program awaits a result from a peer. */
+  readonly resultWaits = new Set<() => boolean>()
   readonly metricSources = new Set<MetricSource>()
 
   /** Undefined with the option `want`, and once the program has read a value. */
   #unreadValues: UnreadValues | undefined
-  /** The live values while only the start has opened them. */
-  #trialValues: Values | undefined
 
   // Features that are created at their first use.
   /** The siblings that this node has created. */
@@ -108,9 +110,15 @@ export class NodeAssembly {
 
     const parts = this.#createParts()
     const driver = this.#createDriver(parts)
-    const events = new Dispatcher(lyre, context, driver, () => this.#observers)
-    this.congestion = new Congestion(harmony, host.clock, waiters)
-    const sender = new Sender(lyre, context, driver, this.congestion, () => this.openValues())
+    const events = new Dispatcher(lyre, context, driver, {
+      observers: () => this.#observers,
+      values: () => this.values?.list(undefined) ?? [],
+    })
+    const reunion = new Reunion(context, driver)
+    this.congestion = new Congestion(harmony, host.clock, waiters, reunion)
+    const sender = new Sender(lyre, context, driver, this.congestion, reunion, () =>
+      this.openValues(),
+    )
     this.core = { ...context, parts, driver, events, sender }
     this.statusReporter = this.#createStatusReporter()
 
@@ -120,6 +128,9 @@ export class NodeAssembly {
     DESCRIPTION_OPENERS.set(lyre, () => this.#openDescriptions())
     SOCKET_NODE_OPENERS.set(lyre, () => this.#openSocketNode())
 
+    lifecycle.onStop('call', () => finishLoops(this.core))
+    lifecycle.onStop('share', () => parts.log.share())
+    lifecycle.onStop('share', () => this.#valueDelivery?.share() ?? [])
     lifecycle.onStop('deliver', (limits) => parts.log.deliver(limits))
     lifecycle.onStop('deliver', (limits, report) => this.#valueDelivery?.deliver(limits, report))
     lifecycle.onStop('exit', (exit) => this.#valueDelivery?.exit(exit))
@@ -134,7 +145,8 @@ export class NodeAssembly {
   start(signal: AbortSignal | undefined): Promise<void> {
     const { core, deliverEarlierRun } = this
     const search = (ending: AbortSignal): Promise<void> =>
-      searchAtStart(core, this.openLists(), () => this.#openValuesOnTrial(), ending)
+      searchAtStart(core, this.openLists(), ending)
+    if (core.settings.want?.length || this.#wantsValuesUnasked) this.openValues()
     return this.core.lifecycle.start((run) =>
       startRun(core, run, { signal, deliverEarlierRun, search }),
     )
@@ -232,7 +244,6 @@ export class NodeAssembly {
    * its peers.
    */
   openValues(): Values {
-    this.#trialValues = undefined
     if (this.values !== undefined) return this.values
     this.values = new Values({
       clock: this.core.host.clock,
@@ -241,9 +252,9 @@ export class NodeAssembly {
       rights: this.core.rights,
       self: this.#lyre,
       channel: (name) => this.#lyre.channel(name),
-      trackSend: (uuid) => {
+      trackSend: (uuid, kind) => {
         if (!this.core.settings.isInternal)
-          this.core.harmony.lastDeliveries.trackLastSend(uuid, 'value')
+          this.core.harmony.lastDeliveries.trackLastSend(uuid, kind)
       },
       join: (group) => this.core.sender.joinAny(group),
       leave: (group) => this.core.sender.leaveAny(group),
@@ -252,16 +263,15 @@ export class NodeAssembly {
       peer: (uuid) => this.core.harmony.peer(uuid),
       emit: (event) => {
         this.core.hooks?.handleEvent(event)
-        if (this.#unreadValues !== undefined && this.#trialValues === undefined)
-          this.#countUnread(event.key)
+        if (this.#unreadValues !== undefined) this.#countUnread(event.key)
         this.core.events.emit(event)
       },
       emitOwn: (change) => this.core.listeners.emit(OWN_CHANGE, change),
       warn: (warning) => this.#lyre.clock.defer(() => this.#lyre.emit('warning', warning)),
       count: (reason) => this.core.harmony.count(reason),
-      beforeStop: (hook) => this.#lyre.beforeStop(hook),
       addMetrics: (source) => this.#lyre.addMetrics(source),
     })
+    this.core.lifecycle.onStop('flush', () => this.values?.sendLast())
     if (!this.core.settings.isInternal)
       this.#valueDelivery = new ValueDelivery(
         this.#lyre,
@@ -276,27 +286,11 @@ export class NodeAssembly {
    * Whether the node gets all values without being asked for any. A node with a lowered
    * `messageBytesMax` does not, because it would drop each peer whose values are larger.
    */
-  get wantsValuesUnasked(): boolean {
+  get #wantsValuesUnasked(): boolean {
     const { want, isInternal, limits } = this.core.settings
     const hasRoom =
       limits.messageBytesMax >= LIMITS.messageBytesMax && this.core.sender.hasRoomForGroup
     return want === undefined && !isInternal && hasRoom
-  }
-
-  #openValuesOnTrial(): () => void {
-    if (this.values !== this.#trialValues || !this.wantsValuesUnasked) return () => {}
-    const values = this.openValues()
-    this.#trialValues = values
-    return () => {
-      if (this.#trialValues !== values || !this.core.lifecycle.current.isOnline) return
-      values.close()
-      // An unconfirmed farewell would count as a lost message if the node stopped right away.
-      for (const { uuid } of this.core.harmony.peers(groupOfChannel(VALUES_CHANNEL)))
-        this.core.harmony.lastDeliveries.trackLastSend(uuid, 'latest')
-      this.values = undefined
-      this.#trialValues = undefined
-      this.core.events.held.dropValues()
-    }
   }
 
   /** Values with this key or pattern are read or asked for. Those of libraries do not count. */
@@ -412,6 +406,7 @@ export class NodeAssembly {
     return new Driver(this.#context, parts, {
       emit: (event) => this.core.events.dispatch(event),
       checkAddresses: (now) => checkAddresses(this.core, now),
+      stoodStill: () => this.core.settings.isInternal || this.core.sender.reunion.begin(),
       checked: () => {
         this.core.events.heardEvents.poll()
         this.core.events.backlogs.poll()

@@ -36,13 +36,42 @@ export function lifecycleOf(lyre: object): Lifecycle {
   return INTERNALS.require(lyre).core.lifecycle
 }
 
+/** What startAsProgram() does with a node when a signal comes. */
+export const SIGNAL_STEPS = { noteSignal, stopAfterSignal, awaitsResult, awaitedBy }
+
 /** The running or next stop of this node follows a signal. */
-export function noteSignal(lyre: object): void {
+function noteSignal(lyre: object): void {
   lifecycleOf(lyre).noteSignal()
 }
 
+/**
+ * Stops a node after a signal.
+ * @param cleanup resolves when the program's own handler needs the node no longer.
+ */
+function stopAfterSignal(
+  lyre: { stop(): Promise<void> },
+  cleanup: Promise<void> | undefined,
+): Promise<void> {
+  const run = lifecycleOf(lyre).latest
+  // The handler has called stop() itself, or a stop was under way.
+  const mayCleanUp = run.linger === undefined
+  const stopped = lyre.stop()
+  if (cleanup !== undefined && mayCleanUp) run.awaitCleanup(cleanup)
+  return stopped
+}
+
+/** Whether the program awaits the result of a call. */
+function awaitsResult(lyre: object): boolean {
+  return [...INTERNALS.require(lyre).resultWaits].some((isWaiting) => isWaiting())
+}
+
+/** Something that a stop waits for has happened outside of the node's events. */
+export function settleWaits(lyre: object): void {
+  INTERNALS.require(lyre).core.waiters.settle()
+}
+
 /** What the running stop of a node waits for, such as the names of peers. */
-export function awaitedBy(lyre: object): string[] {
+function awaitedBy(lyre: object): string[] {
   return lifecycleOf(lyre).current.awaited?.() ?? []
 }
 

@@ -21,6 +21,7 @@ import { ContentCopies } from './content-copies.ts'
 import type { Driver } from './driver.ts'
 import { LATE_WORK } from './events/library-listeners.ts'
 import type { PublicNode } from './public-node.ts'
+import type { Reunion } from './reunion.ts'
 import { isOfProgram, type ValueOptions, type Values } from './values/values.ts'
 import type { NodeContext } from './wiring/node-context.ts'
 
@@ -34,6 +35,7 @@ export class Sender {
   hasProgramSent = false
   /** Undefined until the first channel opens. */
   channels: Channels | undefined
+  readonly reunion: Reunion
   /** Undefined with the option `zeroCopy`. */
   readonly copies: ContentCopies | undefined
   readonly #lyre: PublicNode
@@ -53,6 +55,7 @@ export class Sender {
     node: NodeContext,
     driver: Driver,
     congestion: Congestion,
+    reunion: Reunion,
     openValues: () => Values,
   ) {
     this.#lyre = lyre
@@ -60,6 +63,7 @@ export class Sender {
     this.#harmony = node.harmony
     this.#driver = driver
     this.#congestion = congestion
+    this.reunion = reunion
     this.#openValues = openValues
     this.#messages = node.harmony.liveMessages
     const { isInternal, zeroCopy, wire } = node.settings
@@ -131,7 +135,13 @@ export class Sender {
    */
   uuidOf(peer: Uuid | string | Peer): Uuid {
     const target = typeof peer === 'string' ? peer : peer?.uuid
-    return target?.length === UUID_DIGITS ? target : peerNamed(this.#lyre.peers(), peer).uuid
+    return target?.length === UUID_DIGITS ? target : peerNamed(this.#namedPeers(), peer).uuid
+  }
+
+  /** After a long block, a peer is gone for a moment before it enters again. */
+  #namedPeers(): Peer[] {
+    const absent = this.reunion.peers?.filter(({ uuid }) => this.#harmony.peer(uuid) === undefined)
+    return [...this.#lyre.peers(), ...(absent ?? [])]
   }
 
   // Messages.
@@ -199,6 +209,9 @@ export class Sender {
     const messages = this.#messages
     const { content, library } = how
     const isTracked = content !== undefined && this.#hasProgram
+    const now = this.#driver.commandTime()
+    if (isTracked && this.reunion.peers !== undefined) return this.#hold(uuid, group, frames, how)
+
     const copies = isTracked ? this.copies : undefined
     const wasIdle = messages.waiting === 0
     if (isTracked) {
@@ -212,7 +225,6 @@ export class Sender {
 
     // A message that waits raises this sum, also if it replaces another one.
     const unsentCount = messages.waiting + messages.dropped + messages.lost
-    const now = this.#driver.commandTime()
     let count: number
     if (uuid === undefined) {
       count = harmony.shout(group as string, frames, now, isTracked, library)
@@ -228,6 +240,17 @@ export class Sender {
     }
     if (!harmony.idle) this.#driver.run()
     return count
+  }
+
+  /** Inside send(), this closure would cost an allocation for each message. */
+  #hold(
+    uuid: Uuid | undefined,
+    group: string | undefined,
+    frames: Frames,
+    how: SendOptions,
+  ): number {
+    const send = (content: Frames): number => this.send(uuid, group, content, { ...how, content })
+    return this.reunion.hold(uuid, group, frames, send)
   }
 
   // Live values.

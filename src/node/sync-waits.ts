@@ -36,7 +36,7 @@ export async function awaitSync(
     const { isFinal, isComplete, missing } = sync.step(contacts, now)
     isDue = false
     if (isFinal) result = { isComplete, missing }
-    else timer.set(Math.min(endAt, now + STEP_MS))
+    else timer.set(now < endAt ? Math.min(endAt, now + STEP_MS) : now + STEP_MS)
     driver.run()
     if (result !== undefined) waiters.settle()
   })

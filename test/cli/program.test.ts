@@ -161,7 +161,10 @@ t.test('each flag has a variable, and the command line overrides it', async (t) 
   t.equal(pipe.code, 0)
   const [start = '', reply = ''] = pipe.lines
   t.match(JSON.parse(start), { name: 'bob', headers: { kind: 'test', x: 'y=z' } })
-  t.match(JSON.parse(reply).diagnostics, { groups: wholeList(['A', 'B']), beacon: { port: 6_000 } })
+  t.match(JSON.parse(reply).diagnostics, {
+    groups: wholeList(['A', 'B', '~lyre/lyre/values']),
+    beacon: { port: 6_000 },
+  })
 
   for (const [value, code] of [
     [{ LYRE_PORT: 'x' }, /the variable LYRE_PORT has the value 'x'. A port is/],

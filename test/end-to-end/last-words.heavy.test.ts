@@ -65,6 +65,21 @@ t.test(
   },
 )
 
+for (const where of ['in memory', 'in a state folder']) {
+  t.test(`a crash after a stop in finally reaches a collector, with a log ${where}`, async (t) => {
+    const { collector, lines, run } = await create(t)
+    await collector.start()
+    const job = `const main = async () => {
+      await lyre.start()
+      while (lyre.diagnostics().log.collectors.length === 0) await new Promise(setImmediate)
+      try { throw new Error('the bus is stuck') } finally { await lyre.stop() }
+    }
+    main()`
+    t.equal(await run(job, where === 'in memory' ? {} : { state: t.testdir() }).exited, 1)
+    await eventually('the crash', () => lines.some(({ text }) => /the bus is stuck/.test(text)))
+  })
+}
+
 t.test('an error from a handler of the event exit is saved too', async (t) => {
   const { collector, lines, run } = await create(t)
   const options = { state: t.testdir() }

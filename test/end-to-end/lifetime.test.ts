@@ -146,7 +146,7 @@ t.test('a loop over events ends with the node or with its signal', async (t) => 
   await alice.next('whisper')
   await alice.lyre.stop()
   await all
-  t.same(types, ['whisper', 'exit', 'stop'])
+  t.same(types, ['enter', 'whisper', 'exit', 'stop'])
 })
 
 t.test('a slow loop gets the number of missed events, and delays no one', async (t) => {
@@ -159,7 +159,7 @@ t.test('a slow loop gets the number of missed events, and delays no one', async 
   const types: string[] = []
   for await (const event of events)
     types.push(event.type === 'overrun' ? `overrun ${event.count}` : event.type)
-  t.same(types, [...Array(5).fill('whisper'), 'overrun 17'])
+  t.same(types, ['enter', ...Array(4).fill('whisper'), 'overrun 18'])
 })
 
 t.test('diagnostics are plain JSON', async (t) => {

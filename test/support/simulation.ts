@@ -1,10 +1,12 @@
 /** Simulated networks for tests, and the events of their nodes. */
 
 import type { Test } from 'tap'
+import { groupOfChannel } from '../../protocol/channels/channels.ts'
 import { type Lyre, type SimulatedNode, Simulation } from '../../sim/index.ts'
 import type { LyreEvent } from '../../src/node/events/events.ts'
 import { text } from '../../src/node/events/events.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
+import { VALUES_CHANNEL } from '../../src/node/values/values.ts'
 
 export const FIDELITIES = ['wire', 'message'] as const
 
@@ -25,7 +27,7 @@ export function tell(event: LyreEvent): string {
   }
 }
 
-/** Records all events, by `node < peer`. */
+/** Records all events, by `node < peer`. It leaves out the channel that each node opens. */
 export class Told {
   readonly all: string[] = []
   readonly #simulation: Simulation
@@ -49,6 +51,7 @@ export class Told {
   }
 
   #add(node: SimulatedNode, event: LyreEvent): void {
+    if ('group' in event && event.group === groupOfChannel(VALUES_CHANNEL)) return
     const peer = 'peer' in event ? event.peer.name : '-'
     const pair = `${node.lyre?.name} < ${peer}`
     const told = this.#byPair.get(pair) ?? []

@@ -47,6 +47,8 @@ export class DiscoveryProgress {
    * start").
    */
   startSearchedAt = -NEVER
+  /** When a search of the start has found all nodes, and the `endAt` of that time. */
+  #completed: { readonly at: number; readonly endAt: number } | undefined
   /** When a peer last expired, by its host. Undefined until one does. */
   #expiredAt: RecentMap<string, number> | undefined
   /** The endpoints that this node has dialled as seeds. Undefined until it does. */
@@ -57,6 +59,22 @@ export class DiscoveryProgress {
 
   get hasStartSearched(): boolean {
     return this.startSearchedAt > -NEVER
+  }
+
+  /** From when on the node can be a witness. A move or a sleep ends that (members.md 2.1). */
+  get searchedAt(): number {
+    const completed = this.#completed
+    return completed?.endAt === this.endAt ? Math.min(completed.at, this.endAt) : this.endAt
+  }
+
+  /** The search of the node's start has ended, and no node is missing. */
+  handleCompleteStart(now: number): void {
+    this.#completed = { at: now, endAt: this.endAt }
+  }
+
+  /** Whether the search of the node's start has found the peers that had entered by this time. */
+  wasFoundAtStart(enteredAt: number): boolean {
+    return this.#completed?.endAt === this.endAt && enteredAt <= this.#completed.at
   }
 
   /** A Sync has searched for the members of a group (members.md 6). */
@@ -109,6 +127,7 @@ export class DiscoveryProgress {
     this.ways = []
     this.endAt = NEVER
     this.startSearchedAt = -NEVER
+    this.#completed = undefined
     this.#expiredAt = undefined
     this.#seeds = undefined
     this.#searches = undefined

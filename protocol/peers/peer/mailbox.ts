@@ -345,6 +345,15 @@ export class Mailbox {
     this.#written.giveUp(this.tracked.message)
   }
 
+  /** See `WrittenMessages.unhandledCount`. */
+  get unhandledCount(): number {
+    return this.#written.unhandledCount
+  }
+
+  setUnhandledCount(count: number): void {
+    this.#written.setUnhandledCount(count)
+  }
+
   /** The peer has read everything up to a position. */
   confirm(mark: Mark): void {
     this.#written.confirm(mark)

@@ -4,7 +4,7 @@
 
 import type { Uuid } from '../../base/bytes.ts'
 import { NEVER } from '../../base/time.ts'
-import { publicGroups } from '../../channels/channels.ts'
+import { publicGroups, STARTING_GROUP } from '../../channels/channels.ts'
 import type { Claim, Device } from '../../devices/device.ts'
 import { type Headers, type Hello, isObserver, NO_HEADERS, type ZreMessage } from '../../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
@@ -139,6 +139,12 @@ export class PeerRecord {
   hasEverSentHello = false
   /** Whether it has ever entered. */
   hasEverEntered = false
+  /** The record is forgotten after that, but a wait may still hold it. */
+  hasSaidGoodbye = false
+  /** Whether it has finished the search of its start during this session (members.md 2.2). */
+  hasSearched = false
+  /** Its messages that our program has not got, because this node stops (harmony.md 6.13). */
+  unhandledCount = 0
   /** Why it cannot be reached, if a reason is known. */
   unreachable: string | undefined = undefined
   /** The code of `unreachable`, while that is set. */
@@ -320,6 +326,8 @@ export class PeerRecord {
    */
   reset(sinceAt = this.sinceAt): void {
     this.sinceAt = sinceAt
+    this.hasSearched = false
+    this.unhandledCount = 0
     this.status = 0
     this.wantSequence = 0
     this.#groups = undefined
@@ -328,7 +336,16 @@ export class PeerRecord {
     this.resumption.reset()
   }
 
+  /** Our program has not got one of its messages, because this node stops. */
+  countUnhandled(): void {
+    this.unhandledCount++
+  }
+
   // What the peer says about itself.
+
+  handleGoodbye(): void {
+    this.hasSaidGoodbye = true
+  }
 
   handleHello({ name, headers, groups, status }: Hello): void {
     this.hasEverSentHello = true
@@ -386,6 +403,7 @@ export class PeerRecord {
 
   /** @returns false if the peer was not in the group. */
   leave(group: string): boolean {
+    if (group === STARTING_GROUP) this.hasSearched = true
     if (!this.#groups?.delete(group)) return false
     this.#view = undefined
     return true

@@ -4,8 +4,7 @@
 
 import type { Uuid } from '../../base/bytes.ts'
 import type { Claim } from '../../devices/device.ts'
-import type { SessionToken } from '../../zmtp/session-mechanism.ts'
-import type { StallReport } from '../../zmtp/stall-report.ts'
+import type { SessionNotes, SessionToken } from '../../zmtp/session-mechanism.ts'
 import type { Mailbox } from './mailbox.ts'
 
 /** An accepted connection and the identity that it claims. */
@@ -24,7 +23,7 @@ export interface InboundIdentity {
  * What the handshake of a connection negotiated about the session. Only nodes that can resume a
  * session have this.
  */
-export interface SessionOffer {
+export interface SessionOffer extends SessionNotes {
   /** Whether this connection continues a session. Otherwise a new one begins. */
   readonly continues: boolean
   /**
@@ -34,8 +33,6 @@ export interface SessionOffer {
   readonly told: number
   /** How many of our messages the peer had received at the time of the handshake. */
   readonly read: number
-  /** Set if the messages of the peer do not get through (zmtp.md 10.2). */
-  readonly stall?: StallReport | undefined
   /**
    * For a connection that the peer dialled: proves later that another connection comes from the
    * same peer.
@@ -47,6 +44,8 @@ export interface SessionOffer {
 export class SessionResumption {
   /** How many of our messages the peer has read, if it has told us that before its GOODBYE. */
   finalCount: number | undefined = undefined
+  /** How many of them its program has not got. Undefined if the peer does not say that. */
+  finalUnhandledCount: number | undefined = undefined
   #isAgreed = false
   #token: SessionToken | undefined = undefined
   #received = 0
@@ -162,6 +161,7 @@ export class SessionResumption {
   /** The session is over. */
   reset(): void {
     this.finalCount = undefined
+    this.finalUnhandledCount = undefined
     this.#token = undefined
     this.#received = 0
     this.#repeated = 0

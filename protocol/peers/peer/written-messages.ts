@@ -114,6 +114,22 @@ export class WrittenMessages {
     this.#unhandledUpTo = contents
   }
 
+  /** The messages of this session that the peer's program has not got, or will not get. */
+  get unhandledCount(): number {
+    const unconfirmedCount =
+      Math.min(this.#unhandledUpTo, this.contentCount) - this.settled.contents
+    return this.#unhandledCount + Math.max(0, unconfirmedCount)
+  }
+
+  /** The peer's own count replaces our estimate. It cannot exceed what the peer has confirmed. */
+  setUnhandledCount(count: number): void {
+    const unhandledCount = Math.min(count, this.confirmedContentCount)
+    const surplusCount = Math.max(0, unhandledCount - this.#unhandledCount)
+    this.#counts.confirmed -= surplusCount
+    this.#counts.lost += surplusCount
+    this.#unhandledCount = unhandledCount
+  }
+
   /** The position of the oldest ZRE PING that is known to be unanswered. */
   get oldestPingMark(): Mark | undefined {
     return this.#oldestPing?.mark

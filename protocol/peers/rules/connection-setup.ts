@@ -44,6 +44,7 @@ import { sendZmtpPing, write } from './outgoing-messages.ts'
 import { closePending, forget } from './peer-cleanup.ts'
 import { expectAnswer, startProbe } from './probe-rules.ts'
 import { isLate, reconnectSilent } from './quiet-peer-pings.ts'
+import { handleNotes } from './session-notes.ts'
 
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
 
@@ -84,7 +85,7 @@ export function handleReached(
     return
   }
 
-  if (isContinued) state.stalledSessions.handleContinued(peer, session, state.now)
+  if (isContinued) handleNotes(state, peer, connection, session)
   peer.handleClaim(up.claim)
   state.connections.handleReached(peer, connection, up)
   peer.resumption.handleReached(session)
@@ -178,7 +179,7 @@ function handleContinued(
     return
   }
 
-  state.stalledSessions.handleContinued(peer, offer, state.now)
+  handleNotes(state, peer, connection, offer)
   state.connections.replaceInbound(peer, connection, 'the peer continues over a new connection')
   state.count('went-on')
   state.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })

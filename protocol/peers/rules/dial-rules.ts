@@ -13,6 +13,7 @@ import type { PeerMachineState } from '../peer-machine-state.ts'
 import { forget } from './peer-cleanup.ts'
 import { startProbe } from './probe-rules.ts'
 import { closeForRenewal } from './quiet-peer-pings.ts'
+import { notesFor } from './session-notes.ts'
 
 /** Why a dial failed. */
 export interface DialFailure {
@@ -121,12 +122,8 @@ function begin(state: PeerMachineState, peer: PeerRecord): void {
   const connection = state.connections.dial(peer)
   const { endpoint, uuid, resumption, mailbox } = peer
   const { resendable } = mailbox
-  const stall = state.stalledSessions.claimFor(peer, state.now)
-  const continues = resendable && {
-    resendable,
-    received: resumption.received,
-    ...(stall && { stall }),
-  }
+  const notes = notesFor(state, peer)
+  const continues = resendable && { resendable, received: resumption.received, ...notes }
   state.effects.push({ type: 'dial', connection, endpoint, continues })
   state.trace({ type: 'dial', uuid, endpoint })
 }

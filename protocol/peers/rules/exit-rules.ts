@@ -146,7 +146,7 @@ export function leave(
   state: PeerMachineState,
   peer: PeerRecord,
   cause: ExitCause,
-  { isReplaced = false, isRead = false } = {},
+  { isReplaced = false, isRead = false, lostAtStop = 0 } = {},
 ): void {
   state.groups.exit(peer)
   for (const group of peer.mailbox.latest?.groups() ?? []) dropLatest(state, peer, group)
@@ -155,8 +155,9 @@ export function leave(
   state.presentCount--
   state.discoveryProgress.unreached.delete(peer.uuid)
   if (cause === 'expired') state.discoveryProgress.handleExpired(peer, state.now)
+  if (cause === 'goodbye') peer.handleGoodbye()
   if (cause === 'goodbye') for (const sync of state.syncs) sync.handleGoodbye(peer.uuid)
-  let lost = cause === 'stop' || isRead ? 0 : peer.mailbox.endSession()
+  let lost = cause === 'stop' || isRead ? lostAtStop : peer.mailbox.endSession()
   if (!KEEPING.has(cause) || isReplaced) lost += peer.mailbox.clear()
   state.effects.push({ type: 'exit', peer: peer.view('gone'), cause, lost })
 }

@@ -3,12 +3,13 @@
 
 import {
   BEHIND_GROUP,
+  channelOfGroup,
   EXIT_GROUP,
   MEMBERS_GROUP,
   READ_GROUP,
   STOPPING_GROUP,
 } from '../../channels/channels.ts'
-import type { ZreMessage } from '../../zre/zre.ts'
+import type { Frames, ZreMessage } from '../../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from '../elections.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
@@ -110,17 +111,26 @@ function handleUnjoinedShout(
   if (group === MEMBERS_GROUP) handleMembers(state, peer, content)
   else if (group === EXIT_GROUP) startProbe(state, peer, 'goodbye')
   else if (group === BEHIND_GROUP) handleBehind(state, peer, content[0]?.[0] === 1)
-  else if (group === READ_GROUP) handleRead(peer, content[0])
-  else state.count('shout-after-leave')
+  else if (group === READ_GROUP) handleRead(peer, content)
+  else {
+    state.count('shout-after-leave')
+    if (state.groups.own.has(STOPPING_GROUP) && channelOfGroup(group) === undefined)
+      peer.countUnhandled()
+  }
 }
 
 /**
  * The count takes effect only with the GOODBYE. Otherwise a peer could confirm messages without
  * reading them, and so get around the limits of its queue (harmony.md 6.13).
  */
-function handleRead({ resumption }: PeerRecord, frame: Uint8Array | undefined): void {
-  if (frame?.length !== COUNT_BYTES) return
-  resumption.finalCount = Number(new DataView(frame.buffer, frame.byteOffset).getBigUint64(0))
+function handleRead({ resumption }: PeerRecord, [read, unhandled]: Frames): void {
+  resumption.finalCount = countIn(read)
+  resumption.finalUnhandledCount = countIn(unhandled)
+}
+
+function countIn(frame: Uint8Array | undefined): number | undefined {
+  if (frame?.length !== COUNT_BYTES) return undefined
+  return Number(new DataView(frame.buffer, frame.byteOffset).getBigUint64(0))
 }
 
 function handleGoodbye(state: PeerMachineState, peer: PeerRecord): void {
@@ -129,6 +139,8 @@ function handleGoodbye(state: PeerMachineState, peer: PeerRecord): void {
   const isAboutLast = mailbox.confirmedCount > 0 || (epoch <= 1 && !state.greeted.has(uuid))
   if (resumption.finalCount !== undefined && isAboutLast)
     mailbox.confirmFinalCount(resumption.finalCount)
+  if (resumption.finalUnhandledCount !== undefined)
+    mailbox.setUnhandledCount(resumption.finalUnhandledCount)
   state.end(peer, { cause: 'goodbye', reason: 'it said GOODBYE' })
 }
 
@@ -146,15 +158,24 @@ function handleJoin(
   { group, status }: { readonly group: string; readonly status: number },
 ): void {
   checkStatus(state, peer, status)
+  addToGroup(state, peer, group)
+}
+
+export function addToGroup(state: PeerMachineState, peer: PeerRecord, group: string): void {
   const outcome = state.groups.handleJoin(peer, group)
   if (outcome === 'too-many') {
     state.count('peer-groups-limit')
     state.end(peer, { cause: 'refused', reason: 'it is in too many groups' })
   } else if (outcome === 'joined') {
-    if (group === STOPPING_GROUP) peer.mailbox.handleStopAnnounced()
+    if (group === STOPPING_GROUP) handleStopAnnounced(state, peer)
     state.effects.push({ type: 'join', peer: peer.view(), group })
     limitGroups(state, peer)
   }
+}
+
+function handleStopAnnounced(state: PeerMachineState, peer: PeerRecord): void {
+  peer.mailbox.handleStopAnnounced()
+  for (const group of peer.mailbox.latest?.groups() ?? []) dropLatest(state, peer, group)
 }
 
 function handleLeave(

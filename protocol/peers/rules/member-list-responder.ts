@@ -103,9 +103,12 @@ function listFor(state: PeerMachineState, asker: PeerRecord, group: string): Mem
   const others = [...state.peers.values()].filter((peer) => peer !== asker && !peer.isSeed)
   const present = [asker, ...others.filter((peer) => peer.present), ...state.ownEndpoints]
   const endpoints = present.map(({ endpoint }) => endpoint)
+  // Machines often start together, so more nodes may follow one that has just entered.
+  const mayHaveFollowers = ({ sinceAt, hasSearched }: PeerRecord): boolean =>
+    now - sinceAt < LISTEN_MS && !hasSearched && !discoveryProgress.wasFoundAtStart(sinceAt)
   const isChanging = (peer: PeerRecord): boolean =>
     peer.present
-      ? peer.state !== 'entered' || now - peer.sinceAt < LISTEN_MS
+      ? peer.state !== 'entered' || mayHaveFollowers(peer)
       : peer.source !== 'list' && listedStandingOf(state, peer, '') === 'entering'
 
   // Nodes on one machine share the same blind spots, so the asker needs a witness on another
@@ -120,7 +123,7 @@ function listFor(state: PeerMachineState, asker: PeerRecord, group: string): Mem
     type: 'list',
     group,
     ways: discoveryProgress.ways,
-    hasSearched: now >= discoveryProgress.endAt && !sharesBlindSpots,
+    hasSearched: now >= discoveryProgress.searchedAt && !sharesBlindSpots,
     isSettled: !discoveryProgress.missesMachine(endpoints, now) && !others.some(isChanging),
     members: known.map((peer) => memberOf(state, peer, group)),
     guests: known

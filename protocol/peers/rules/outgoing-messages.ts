@@ -155,14 +155,16 @@ export function sendBehind(state: PeerMachineState, peer: PeerRecord, isBehind: 
 
 /**
  * Sends GOODBYE. We answer no PING after it, so a Lyre peer first learns how many of its messages
- * we have read (harmony.md 6.13).
+ * we have read, and how many our program has not got (harmony.md 6.13).
  */
 export function sendGoodbye(state: PeerMachineState, peer: PeerRecord): void {
   const { mailbox, present, resumable, resumption } = peer
   // Peers that have not sent a HELLO get none of the waiting messages.
   if (!present) mailbox.clear()
   else if (resumable) {
-    const content = [new Writer().u64(resumption.received).finish()]
+    const content = [resumption.received, peer.unhandledCount].map((count) =>
+      new Writer().u64(count).finish(),
+    )
     mailbox.push({ type: 'shout', group: READ_GROUP, content, bytes: 0, referenceCount: 0 })
   }
   mailbox.push({ type: 'goodbye', bytes: 0, referenceCount: 0 })

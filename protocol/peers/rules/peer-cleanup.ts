@@ -22,13 +22,16 @@ export function closePending(
  * Counts a peer's waiting and unconfirmed messages as lost. Only a trace reports this, not an
  * event, and only if one came from the program. A stop does not wait for the confirmation of other
  * messages, such as the answers of a search, so they would warn of a loss after each short run.
+ * @returns the number that it has reported.
  */
-export function discardMessages(state: PeerMachineState, { uuid, mailbox }: PeerRecord): void {
-  const { plainCount: count, tracked, settledContentCount } = mailbox
-  const isOfProgram = count > 0 || Math.max(tracked.message, tracked.result) > settledContentCount
+export function discardMessages(state: PeerMachineState, { uuid, mailbox }: PeerRecord): number {
+  const { plainCount: count, unhandledCount, tracked, settledContentCount } = mailbox
+  const isOfProgram =
+    count + unhandledCount > 0 || Math.max(tracked.message, tracked.result) > settledContentCount
   const lost = mailbox.endSession() + mailbox.clear()
-  if (lost > 0 && isOfProgram)
-    state.trace({ type: 'lost', uuid, reason: `${lost} messages`, count })
+  if (lost === 0 || !isOfProgram) return 0
+  state.trace({ type: 'lost', uuid, reason: `${lost} messages`, count })
+  return lost
 }
 
 /**

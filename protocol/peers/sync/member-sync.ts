@@ -43,6 +43,8 @@ export interface SyncOptions {
   readonly isOfStart?: boolean | undefined
   /** The longest time to wait, in milliseconds. Default: as long as there is progress. */
   readonly timeoutMs?: number | undefined
+  /** Replaces `timeoutMs` while a node that a witness names as a member has not answered. */
+  readonly extendedMs?: number | undefined
   /** What the caller knows already. It counts only after a search with `once`. */
   readonly known?: KnownAnswers | undefined
 }
@@ -144,7 +146,7 @@ export class MemberSync {
   /** Sends what is due. Call it after the application has reacted to all events. */
   step(contacts: SyncContacts, now: number): SyncState {
     const { discoveryProgress, endpoint, options } = this.#state
-    const { group, listens, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
+    const { group, listens } = this.#options
     const hasStoodStill = now - this.#steppedAt > STANDSTILL_MS
     const cannotListenYet = endpoint === undefined || contacts === 'pending'
     if (hasStoodStill) this.#progressAt = now
@@ -167,7 +169,10 @@ export class MemberSync {
     const isStuck = now - this.#progressAt >= this.#timeoutMs
     if (isStuck)
       for (const { uuid } of awaited) discoveryProgress.unreached.note(uuid, { isGivenUp: true })
-    const longestMs = Math.min(timeoutMs, 2 * Math.max(options.expiredTimeoutMs, 30_000))
+    const longestMs = Math.min(
+      this.#limitMs(awaited),
+      2 * Math.max(options.expiredTimeoutMs, 30_000),
+    )
     const isOver = isStuck || now >= this.#begunAt + longestMs
     const mayEnd = hasSearched || (this.#isTooShort && this.#listCollector.haveAnswered)
     const isFinal = isOver || (mayEnd && awaited.length === 0 && !this.#awaitsWitness())
@@ -176,14 +181,26 @@ export class MemberSync {
     // A wait that has run out of time counts too, or short waits would search for ever.
     if (isFinal && (isVouched || !cannotListenYet) && listens === 'once' && !this.#isRepeat)
       discoveryProgress.handleSearched(group, isVouched ? this.#state.now : discoveryProgress.endAt)
-    if (isFinal && hasSearched && this.#options.isOfStart)
+    const isComplete =
+      hasSearched && missing.length === 0 && (needsNoSearch || contacts === 'answered')
+    if (isFinal && hasSearched && this.#options.isOfStart) {
       discoveryProgress.startSearchedAt = this.#state.now
-    if (isFinal) this.#noteUnreached()
-    return {
-      isComplete: hasSearched && missing.length === 0 && (needsNoSearch || contacts === 'answered'),
-      missing,
-      isFinal,
+      if (isComplete) discoveryProgress.handleCompleteStart(this.#state.now)
     }
+    if (isFinal) this.#noteUnreached()
+    return { isComplete, missing, isFinal }
+  }
+
+  /** The time that the caller allows (members.md 5.9). */
+  #limitMs(awaited: readonly Peer[]): number {
+    const { timeoutMs = Number.POSITIVE_INFINITY, extendedMs = timeoutMs } = this.#options
+    const { peers, refusals, now } = this.#state
+    // A port that refuses is an answer: the program has ended, and the witness has yet to notice.
+    const isAlive = ({ uuid, endpoint }: Peer): boolean =>
+      this.#listCollector.listed.get(uuid)?.standing === 'member' &&
+      peers.get(uuid)?.addressBook.isAbsent === false &&
+      refusals.at(endpoint, now) === undefined
+    return awaited.some(isAlive) ? extendedMs : timeoutMs
   }
 
   /** Keeps for later waits what the witnesses say of nodes that this one cannot dial. */

@@ -7,7 +7,7 @@ import { startAsProgram } from '../../../src/host/system/signal-handling.ts'
 import type * as Main from '../../../src/index.ts'
 import type * as Files from '../../../src/libraries/files/index.ts'
 import { listenerOf } from '../../../src/node/events/library-listeners.ts'
-import { awaitedBy, noteSignal } from '../../../src/node/node-internals.ts'
+import { SIGNAL_STEPS } from '../../../src/node/node-internals.ts'
 import { withVariables } from '../../../src/node/options/environment-options.ts'
 import { readVariable } from '../../../src/node/options/flag-options.ts'
 import {
@@ -102,7 +102,7 @@ function onMachine(real: typeof Main, machine: Machine, parts: EntryParts): Part
       const lyre = machine.createLyre(options, (all) => withVariables(all, process.env, userKey))
       await startAsProgram(
         lyre,
-        { listen: listenerOf(lyre), noteSignal, awaitedBy },
+        { listen: listenerOf(lyre), ...SIGNAL_STEPS, loosenHandles: () => machine.loosenNodes() },
         options,
         process,
       )

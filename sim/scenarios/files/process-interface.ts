@@ -16,6 +16,8 @@ export interface Machine extends NetProcess {
   readonly http: SimulatedHttp
   /** See `Bundle.mayCompress`. */
   readonly mayCompress: boolean
+  /** Keeps the running nodes from holding the process, until its result is called. */
+  loosenNodes(): () => void
   /**
    * Fails the run because the process does something that cannot be simulated.
    * @param what such as `uses fetch()`.

@@ -38,6 +38,8 @@ import { COMPILED_IMPORT, type Machine, namingPackage, REPLACE } from './process
 import type { StartCheck } from './start-check.ts'
 import type { FileContext, ProgramFileOptions, RunningFile } from './types.ts'
 
+/** How often a process that has handled a signal looks for work that keeps it alive. */
+const IDLE_CHECK_MS = 100
 /** A copy counts as running after this time, even if the top level of its file has not finished. */
 const LOAD_MS = 1_000
 /** A timer that fires more than this late was delayed by a pause. */
@@ -109,6 +111,10 @@ export class ProgramProcess implements Machine {
   #hasTimer = false
   #hasSockets = false
   #isExiting = false
+  /** Whether the program has handled a signal. */
+  #isSignalled = false
+  /** Whether its running nodes do not keep the process alive. */
+  #areNodesLoose = false
   readonly #openLines = { output: '', errorOutput: '' }
 
   constructor(settings: ProcessSettings, shared: SharedByCopies) {
@@ -272,9 +278,47 @@ export class ProgramProcess implements Machine {
     const deliver = () => {
       const isHandled = this.#modules?.process.emit(name as NodeJS.Signals, name as NodeJS.Signals)
       if (!isHandled && !HARMLESS.test(name)) this.#die()
+      else if (isHandled && !this.#isSignalled) this.#endWhenIdle()
     }
     if (name === 'SIGKILL') this.#die()
     else this.executionContext.clock.defer(deliver)
+  }
+
+  loosenNodes(): () => void {
+    this.#areNodesLoose = true
+    return () => {
+      this.#areNodesLoose = false
+    }
+  }
+
+  /**
+   * A real process ends when nothing keeps it alive. A simulated one does so only after a signal.
+   */
+  #endWhenIdle(): void {
+    this.#isSignalled = true
+    const { clock } = this.executionContext
+    const process = this.#modules?.process
+    const check = (): void => {
+      const wasIdle = this.#isIdle
+      if (wasIdle) process?.emit('beforeExit', Number(process.exitCode ?? 0))
+      // A listener of `beforeExit` may begin work in a later microtask.
+      clock.defer(() => {
+        if (wasIdle && this.#isIdle && !this.#areNodesLoose) process?.exit()
+        else clock.schedule(IDLE_CHECK_MS, check)
+      })
+    }
+    clock.schedule(IDLE_CHECK_MS, check)
+  }
+
+  get #isIdle(): boolean {
+    const timeouts = [...this.executionContext.timeouts]
+    if (this.files.isBusy || timeouts.some((timeout) => timeout.hasRef())) return false
+    // The sockets and timers of running nodes cannot be told from those of the program.
+    if (this.nodes.some(({ state }) => state !== 'stopped'))
+      return this.#areNodesLoose && !this.#hasSockets
+
+    const { servers, connections, timers } = this.#record.holds
+    return servers + connections === 0 && timers <= timeouts.length
   }
 
   run(act: () => void): void {

@@ -4,6 +4,7 @@ import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { NetworkError } from '../../errors.ts'
 import type { Address, DatagramHandlers, DatagramSocket, Datagrams } from '../host.ts'
+import { addSocket } from './node-handles.ts'
 
 /** The address that selects the loopback interface for multicast on all systems. */
 const LOOPBACK = '127.0.0.1'
@@ -17,6 +18,7 @@ export const systemDatagrams: Datagrams = {
     const socket = isIpv6
       ? createSocket({ type: 'udp6', reuseAddr: shared, ipv6Only: true })
       : createSocket({ type: 'udp4', reuseAddr: shared })
+    addSocket(socket)
     try {
       socket.bind({
         address: isListener ? listenAddressOf(multicast) : address,

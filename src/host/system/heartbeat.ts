@@ -22,12 +22,18 @@ export function startHeartbeat(
   uuid: string,
   name: string,
   timers = OWN_TIMERS,
+  isSearching = (): boolean => false,
 ): () => void {
   const path = `${folder}/${uuid}.heartbeat`
   const node = { name, thread: threadId(), startedAt: os.uptime() * 1_000 }
   let cancel: () => void
+  let wasSearching = false
   const beat = (): void => {
     cancel = timers.schedule(INTERVAL_MS, beat)
+    // The updater judges a program some seconds after this time, and its code runs after the
+    // search.
+    if (wasSearching || isSearching()) node.startedAt = os.uptime() * 1_000
+    wasSearching = isSearching()
     attempt(() => {
       fs.writeFileSync(`${path}.draft`, JSON.stringify({ ...node, at: os.uptime() * 1_000 }))
       fs.renameSync(`${path}.draft`, path)

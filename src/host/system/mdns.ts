@@ -14,6 +14,7 @@ import type {
   MulticastDnsOptions,
   MulticastDnsSocket,
 } from '../host.ts'
+import { addSocket } from './node-handles.ts'
 
 /** The multicast group, for all ports (RFC 6762). */
 const GROUP = '224.0.0.251'
@@ -73,6 +74,7 @@ export const systemMulticastDns: MulticastDns = {
     // import is pending.
     await import('multicast-dns')
     const socket = createSocket({ type: 'udp4', reuseAddr: true })
+    addSocket(socket)
     try {
       socket.bind({ address: IS_GROUP_ONLY ? GROUP : '0.0.0.0', port, exclusive: true })
       await once(socket, 'listening')

@@ -3,6 +3,7 @@
 
 import { listNames, sanitize } from '../../base/wording.ts'
 import { LyreError } from '../../errors.ts'
+import { HandlerCleanup } from './handler-cleanup.ts'
 
 /** What a process needs of its node. */
 export interface ProgramNode {
@@ -19,6 +20,12 @@ interface NodeInsides {
   listen(type: 'start' | 'stop' | 'late-work', listener: () => void): unknown
   /** Tells a node that its next stop follows a signal. */
   noteSignal(node: ProgramNode): void
+  /** @param cleanup resolves when the program's own handler needs the node no longer. */
+  stopAfterSignal(node: ProgramNode, cleanup: Promise<void> | undefined): Promise<void>
+  /** Whether the program awaits the result of a call. */
+  awaitsResult(node: ProgramNode): boolean
+  /** Keeps all nodes from holding the process, until its result is called. */
+  loosenHandles(): () => void
   /** What the running stop of a node waits for, such as the names of peers. */
   awaitedBy(node: ProgramNode): string[]
   /** Whether the node has printed a warning itself, as it does at an exit. */
@@ -28,6 +35,8 @@ interface NodeInsides {
 type ProgramProcess = Pick<
   NodeJS.Process,
   | 'on'
+  | 'prependListener'
+  | 'channel'
   | 'off'
   | 'exit'
   | 'exitCode'
@@ -36,7 +45,10 @@ type ProgramProcess = Pick<
   | 'platform'
   | 'listenerCount'
   | 'removeAllListeners'
->
+> & {
+  /** The last step of process.exit(). A simulated process lacks it. */
+  reallyExit?: (code: number) => unknown
+}
 
 const SIGNAL_NUMBERS = { SIGINT: 2, SIGTERM: 15, SIGHUP: 1 } as const
 type Signal = keyof typeof SIGNAL_NUMBERS
@@ -122,10 +134,8 @@ class ProcessSignals {
   exitCode: number | undefined
   readonly #own: ProgramProcess
   readonly #nodes = new Map<ProgramNode, NodeInsides>()
-  readonly #listener = (signal: Signal): void => this.#handle(signal)
+  readonly #listener = (signal: string): void => this.#handle(signal as Signal)
   #isListening = false
-  /** A handler from once() that comes before ours is already gone when ours runs. */
-  #handledBefore: readonly Signal[] = []
   #signal: Signal = 'SIGTERM'
   #isRepeat = false
   /** The message about a handler of the program that Lyre cuts off, until it is printed. */
@@ -140,9 +150,9 @@ class ProcessSignals {
     // Do not replace the handlers, because Node.js drops a signal that is waiting for the removed
     // ones.
     if (this.#isListening) return
-    this.#handledBefore = SIGNALS.filter((signal) => this.#own.listenerCount(signal) > 0)
     this.#isListening = true
-    for (const signal of SIGNALS) this.#own.on(signal, this.#listener)
+    // Ours comes first, because a handler from once() is gone once it has run.
+    for (const signal of SIGNALS) this.#own.prependListener(signal, this.#listener)
   }
 
   delete(node: ProgramNode): void {
@@ -165,50 +175,73 @@ class ProcessSignals {
     this.#own.exit()
   }
 
+  /** The package signal-exit listens only to clean up, and ends the process once it is alone. */
   #hasHandler(signal: Signal): boolean {
-    return this.#handledBefore.includes(signal) || this.#own.listenerCount(signal) > 1
+    const own = this.#own
+    return own.listenerCount(signal) > 1 + (own === process ? signalExitCount() : 0)
   }
 
   #handle(signal: Signal): void {
-    if (!this.isSignalled) this.#stop(signal)
+    // A program handles SIGHUP to go on.
+    if (signal === 'SIGHUP' && this.#hasHandler(signal)) return
+    if (!this.isSignalled) this.#begin(signal)
     else if (!this.#isRepeat) this.#exit()
   }
 
-  #stop(signal: Signal): void {
+  #begin(signal: Signal): void {
     const own = this.#own
-    const nodes = [...this.#nodes]
-    const name = nodes[0]?.[0].name ?? 'lyre'
     const hasHandler = this.#hasHandler(signal)
     const isDev = own === process && 'LYRE_DEV_NETWORK' in process.env
     const usualMs = isDev && !this.#hasHandler('SIGTERM') ? DEV_EXIT_MS : EXIT_MS
     this.isSignalled = true
     this.#signal = signal
-    this.#cutOff = hasHandler ? describeCutOff(name, signal) : undefined
-    // A program handles SIGHUP to go on.
-    if (signal === 'SIGHUP') this.reportCutOff()
+    for (const [node, { noteSignal }] of this.#nodes) noteSignal(node)
 
     this.#isRepeat = true
     setTimeout(() => this.#awaitSecondSignal(), REPEAT_MS).unref()
-    this.#endQuietly()
+    // pm2 keeps this channel open, and kills a process that has not ended after 1.6 s.
+    own.channel?.unref()
+    own.on('uncaughtException', (error) => this.#handleError(error))
+    if (!hasHandler) {
+      void this.#stop(undefined, usualMs)
+      return
+    }
 
-    const explanation = setTimeout(() => this.#explainWait(), EXPLAIN_MS).unref()
-    const stops = nodes.map(([node, { noteSignal }]) => {
-      noteSignal(node)
-      return node.stop()
-    })
-    void Promise.allSettled(stops).then(() => {
-      clearTimeout(explanation)
-      // This timer fires only if something else keeps the process alive, such as an interval of the
-      // program.
-      setTimeout(() => this.#exit(), hasHandler ? CLEANUP_MS : usualMs).unref()
-    })
+    // The program's handlers run first, so that a stop() of theirs counts with its options.
+    void Promise.resolve().then(() => this.#stop(cleanup, CLEANUP_MS))
+    const cleanup = new HandlerCleanup()
   }
 
-  /** Without any handler, the next signal ends the process at once, also if a disk hangs. */
+  /** @param exitMs how long the process gets after the stop. */
+  async #stop(cleanup: HandlerCleanup | undefined, exitMs: number): Promise<void> {
+    const nodes = [...this.#nodes]
+    const [first] = nodes
+    const awaitsResult = (): boolean => nodes.some(([node, insides]) => insides.awaitsResult(node))
+    cleanup?.follow(this.#own, () => first?.[1].loosenHandles() ?? (() => {}), awaitsResult)
+    if (cleanup !== undefined)
+      this.#cutOff = describeCutOff(first?.[0].name ?? 'lyre', this.#signal)
+
+    const explanation = setTimeout(() => this.#explainWait(), EXPLAIN_MS).unref()
+    const stops = nodes.map(([node, insides]) => insides.stopAfterSignal(node, cleanup?.ended))
+    await Promise.allSettled(stops)
+    clearTimeout(explanation)
+    cleanup?.end()
+
+    this.#endWhenIdle()
+    // This timer fires only if something else keeps the process alive, such as an interval of the
+    // program.
+    setTimeout(() => this.#exit(), exitMs).unref()
+  }
+
+  /**
+   * Without any handler, the next signal ends the process at once, also if a disk hangs. But the
+   * kernel does not do that for process 1.
+   */
   #awaitSecondSignal(): void {
     this.#isRepeat = false
+    if (this.#own.pid === 1) return
     for (const signal of SIGNALS) {
-      if (this.#own.listenerCount(signal) === 1) this.#own.off(signal, this.#listener)
+      if (!this.#hasHandler(signal)) this.#own.off(signal, this.#listener)
     }
   }
 
@@ -221,17 +254,27 @@ class ProcessSignals {
   }
 
   /** Errors that the stop causes in the program are not reported, but any other one is. */
-  #endQuietly(): void {
+  #handleError(error: unknown): void {
     const own = this.#own
-    own.on('uncaughtException', (error) => {
-      if (isCausedBySignal(own, error) || own.listenerCount('uncaughtException') > 1) return
-      console.error(error)
-      own.exit(1)
-    })
-    own.on('beforeExit', () => {
-      this.#planEndBySignal()
-      // Node.js would exit with 13 if the top level still awaits something.
-      if (own.listenerCount('beforeExit') === 1) own.exit()
+    if (isCausedBySignal(own, error) || own.listenerCount('uncaughtException') > 1) return
+    console.error(error)
+    own.exit(1)
+  }
+
+  /**
+   * Ends the process by exit(), because Node.js would end with 13 if the top level still awaits
+   * something. Other listeners of `beforeExit` get one turn for their work.
+   */
+  #endWhenIdle(): void {
+    const own = this.#own
+    let isFirst = true
+    own.prependListener('beforeExit', () => {
+      if (isFirst && own.listenerCount('beforeExit') > 1) setImmediate(() => {})
+      else {
+        this.#planEndBySignal()
+        own.exit()
+      }
+      isFirst = false
     })
   }
 
@@ -244,14 +287,33 @@ class ProcessSignals {
 
     // The code remains where the signal is ignored, as for process 1. Windows has no such end.
     if (own.platform === 'win32') return
-    own.on('exit', () => {
+    const raise = (): void => {
       if (own.exitCode !== this.exitCode) return
       own.removeAllListeners(this.#signal)
       own.kill(own.pid, this.#signal)
-    })
+    }
+
+    // Packages such as signal-exit clean up after all listeners of `exit`, and so do other nodes.
+    const { reallyExit } = own
+    if (reallyExit === undefined) own.on('exit', raise)
+    else {
+      own.reallyExit = (code) => {
+        raise()
+        return reallyExit.call(own, code)
+      }
+    }
   }
 }
 
+/** How many listeners the versions 3 and 4 of the package signal-exit have for each signal. */
+function signalExitCount(): number {
+  const emitters = [
+    Reflect.get(process, '__signal_exit_emitter__'),
+    Reflect.get(globalThis, Symbol.for('signal-exit emitter')),
+  ]
+  return emitters.reduce((sum, emitter) => sum + (Number(emitter?.count) || 0), 0)
+}
+
 function describeCutOff(name: string, signal: Signal): string {
-  return `${name}: Lyre stops the node and ends the process after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
+  return `${name}: after ${signal}, Lyre has stopped the node or ended the process although the program's own handler may not have finished. To give it more time, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
 }

@@ -6,6 +6,7 @@ import { createServer, isIP, Socket, type SocketConstructorOpts } from 'node:net
 import { NetworkError } from '../../errors.ts'
 import { CLOSED_BY_PEER } from '../close-reasons.ts'
 import type { Stream, StreamHandlers, Streams } from '../host.ts'
+import { addSocket } from './node-handles.ts'
 import { beginRead, endRead } from './write-coalescing.ts'
 
 /**
@@ -41,6 +42,7 @@ export const systemStreams: Streams = {
     }
     // If a connection breaks before it is accepted, its peer dials again.
     server.on('error', () => {})
+    addSocket(server)
     const bound = server.address()
     return {
       port: typeof bound === 'object' && bound !== null ? bound.port : port,
@@ -86,6 +88,7 @@ export class SystemStream implements Stream {
   }
 
   attach(socket: Socket): void {
+    addSocket(socket)
     this.#socket = socket
     this.#remoteAddress = addressOf(socket, 'remoteAddress')
     if (socket instanceof Tcp) return

@@ -143,7 +143,7 @@ export class LyreNetworkAdapter
     } else {
       if (head.type === 'sync') this.#syncCount++
       this.#searches.handleSent(message)
-      this.#channel.send(uuid, JSON.stringify(head), data)
+      this.#channel.send(uuid, JSON.stringify(head), data, head.type === 'sync')
     }
   }
 

@@ -12,6 +12,7 @@ import { Queue } from '../../../protocol/base/queue.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
+import type { SendQueues, Sharing } from '../kit.ts'
 import {
   awaitAnswers,
   type Channel,
@@ -57,6 +58,7 @@ const BEGINNING = [NO_BYTES, NO_BYTES, NO_BYTES]
 interface WaitingMessage {
   readonly head: Uint8Array | string
   readonly body: Uint8Array
+  readonly isEdit: boolean
   sentBytes: number
 }
 
@@ -64,6 +66,10 @@ interface WaitingMessage {
 interface Traffic {
   outbox: Queue<WaitingMessage>
   outboxBytes: number
+  /** The edits in the outbox. */
+  editCount: number
+  /** The position behind the last edit that has left the outbox. Undefined if none has. */
+  editPosition?: number | undefined
   /** Whether the peer's opening message (BEGINNING) has arrived. */
   hasBegun: boolean
   /**
@@ -134,6 +140,7 @@ export class DocumentChannel {
         this.#flush(signal, timeoutMs, report),
       ),
     )
+    scope.own(lyre.onStop('share', () => [this.#share()]))
     scope.own(lyre.onStop('exit', ({ unsent }) => unsent.push(...this.#unsentAtExit())))
   }
 
@@ -151,15 +158,19 @@ export class DocumentChannel {
     return awaitAnswers(lyre, groupOfChannel(this.#channel.name), signal)
   }
 
-  /** Sends a message, or keeps it until the peer has read enough. */
-  send(uuid: Uuid, head: Uint8Array | string, body: Uint8Array = NO_BYTES): void {
+  /**
+   * Sends a message, or keeps it until the peer has read enough.
+   * @param isEdit whether it changes a document, so that a stop waits until one peer has it.
+   */
+  send(uuid: Uuid, head: Uint8Array | string, body: Uint8Array = NO_BYTES, isEdit = false): void {
     const traffic = this.#trafficWith(uuid)
     if (traffic.isCut) return
     if (traffic.outboxBytes - (traffic.outbox.first?.body.length ?? 0) > BODY_BYTES_MAX) {
       this.#cut(uuid, traffic)
       return
     }
-    traffic.outbox.push({ head, body, sentBytes: 0 })
+    traffic.outbox.push({ head, body, isEdit, sentBytes: 0 })
+    if (isEdit) traffic.editCount++
     traffic.outboxBytes += HEAD_BYTES + body.length
     this.#write(uuid, traffic)
   }
@@ -173,9 +184,9 @@ export class DocumentChannel {
    * Sends a message that may be left out.
    * @returns false if the peer reads too slowly for it.
    */
-  sendUnlessBusy(uuid: Uuid, head: Uint8Array | string, body: Uint8Array): boolean {
+  sendUnlessBusy(uuid: Uuid, head: Uint8Array | string, body: Uint8Array, isEdit = false): boolean {
     if (this.isBusy(uuid)) return false
-    this.send(uuid, head, body)
+    this.send(uuid, head, body, isEdit)
     return true
   }
 
@@ -242,6 +253,27 @@ export class DocumentChannel {
     return [this.#describe({ endsWithNode: true })]
   }
 
+  #share(): Sharing {
+    const uuids = [...this.#traffic].flatMap(([uuid, { editCount, editPosition }]) =>
+      editCount > 0 || editPosition !== undefined ? uuid : [],
+    )
+    const watch = this.#queues.watchFirst(uuids, (uuid) => {
+      const traffic = this.#traffic.get(uuid)
+      return traffic?.editCount === 0 ? traffic.editPosition : undefined
+    })
+    const lost = (): Unsent[] => {
+      const peers = watch.vanished()
+      return peers.length === 0
+        ? []
+        : [this.#describe({ peers, endsWithNode: false, areGone: true })]
+    }
+    return { awaited: watch.awaited, lost }
+  }
+
+  get #queues(): SendQueues {
+    return this.#channel.takeTurns()
+  }
+
   #unsentAtExit(): Unsent[] {
     const { lyre } = this.#scope
     if (lyre.state !== 'started' || !this.#handlers?.hasContent()) return []
@@ -264,6 +296,10 @@ export class DocumentChannel {
         traffic.outbox.shift()
         traffic.outboxBytes -= HEAD_BYTES + body.length
         this.#channel.send(uuid, [head, body.subarray(sentBytes)])
+        if (next.isEdit) {
+          traffic.editCount--
+          traffic.editPosition = this.#queues.positionOf(uuid)?.contents
+        }
       }
       if (this.#traffic.get(uuid) !== traffic) return
     }
@@ -338,6 +374,7 @@ export class DocumentChannel {
       traffic = {
         outbox: new Queue(),
         outboxBytes: 0,
+        editCount: 0,
         hasBegun: false,
         isCut: false,
         parts: [],

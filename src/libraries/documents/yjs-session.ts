@@ -341,7 +341,8 @@ export class YjsSession {
   }
 
   #send(uuid: Uuid, kind: MessageKind, body?: Uint8Array): void {
-    this.#channel.send(uuid, Uint8Array.of(MESSAGE_KINDS[kind]), body)
+    const isEdit = kind === 'change' || kind === 'document'
+    this.#channel.send(uuid, Uint8Array.of(MESSAGE_KINDS[kind]), body, isEdit)
   }
 
   /**
@@ -352,7 +353,7 @@ export class YjsSession {
     const head = Uint8Array.of(MESSAGE_KINDS[kind])
     const slow: Member[] = []
     for (const [uuid, member] of this.#members) {
-      if (this.#channel.sendUnlessBusy(uuid, head, body)) continue
+      if (this.#channel.sendUnlessBusy(uuid, head, body, kind === 'change')) continue
       member.isBehind = true
       slow.push(member)
     }

@@ -6,6 +6,7 @@ import type { Entry } from '../../../protocol/feeds/batch.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
 import type { SavedPosition } from '../../../protocol/feeds/saved-state.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import type { RunningWork } from '../kit.ts'
 import {
   type CallSite,
   ClosableEmitter,
@@ -128,7 +129,10 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     scope.onStop('call', () => this.#finishReading())
     scope.onStop('exit', ({ usageWarnings: mistakes }) => mistakes.push(...this.#unfetched()))
     // Ignore a failure here, because close() or the node's stop hook reports it.
-    scope.own(() => this.#end().catch(() => {}))
+    scope.own(() => {
+      const ending = this.#end().catch(() => {})
+      return this.#outlivesStop ? undefined : ending
+    })
   }
 
   get readerName(): string | undefined {
@@ -137,9 +141,10 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
 
   /**
    * Closes the store even if the handler still runs, because a stopped node releases its state
-   * folder.
+   * folder. But a handler that awaits this stop can only finish its entry afterwards.
    */
   handleStop(signal: AbortSignal): Promise<void> {
+    if (this.#outlivesStop) return this.#close(signal)
     return this.#close(signal).finally(() => {
       if (this.#readLoop?.isHandling) this.#context.reports.handleCutOff()
       return this.#end()
@@ -368,7 +373,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
    * Lets the handler finish its entry, and saves the position, while the node and its other
    * libraries still work.
    */
-  #finishReading(): Promise<unknown> | undefined {
+  #finishReading(): RunningWork | undefined {
     const readLoop = this.#readLoop
     this.#isStopping = true
     readLoop?.fetchDriver.end()
@@ -382,7 +387,15 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     }
     const poll = () => this.#readLoop === undefined || this.#isStoppedByHandler || undefined
     const limits = { signal: undefined, timeoutMs: Number.POSITIVE_INFINITY }
-    return this.#waiters.wait(limits, { poll, late: () => '' })
+    return {
+      name: 'the handler of a feed',
+      ended: this.#waiters.wait(limits, { poll, late: () => '' }),
+    }
+  }
+
+  /** Whether the handler that has called stop() still runs. The store then closes after it. */
+  get #outlivesStop(): boolean {
+    return this.#isStoppedByHandler && this.#readLoop !== undefined
   }
 
   #checkOpen(isTooLate = false): void {
@@ -407,11 +420,11 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     // Ignore a failure, because the final sync then fails too, and reports it.
     await this.#context.store.sync().catch(() => {})
     try {
-      await until(LINGER_MS, () => isRead() && logServer.isServed)
+      await until(LINGER_MS, () => (isRead() || this.#outlivesStop) && logServer.isServed)
     } catch {
       // The wait has timed out. Peers fetch the remaining entries when they next meet this node.
     }
-    if (isRead() || signal?.aborted) return await this.#end()
+    if (isRead() || (signal?.aborted && !this.#outlivesStop)) return await this.#end()
     // Close in the background: the handler may be awaiting close(), and the store must stay open to
     // record its entry as finished.
     until(Number.POSITIVE_INFINITY, isRead)
@@ -434,6 +447,13 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   async #shutDown(): Promise<void> {
     const { scope, store, peerStates } = this.#context
     try {
+      if (this.#outlivesStop) {
+        const limits = { signal: undefined, timeoutMs: Number.POSITIVE_INFINITY }
+        await this.#waiters.wait(limits, {
+          poll: () => !this.#outlivesStop || undefined,
+          late: () => '',
+        })
+      }
       await this.#file.close()
       for (const { code, advice, site } of this.#unfetched())
         usageWarningsOf(scope.lyre).warn(code, advice, site)

@@ -65,8 +65,10 @@ export class Worker {
     this.#partingTimer = scope.timer(() => this.#part())
 
     scope.own(directoryOf(scope.lyre).watch(() => this.#handleHosts()))
-    scope.onStop('requests', () => this.#leave())
-    scope.onStop('flush', () => this.#hurry())
+    scope.onStop('requests', (_, graceEnd) => {
+      graceEnd.addEventListener('abort', () => this.#hurry())
+      return this.#leave()
+    })
     scope.own(() => {
       this.#hurry()
       this.#part()

@@ -7,6 +7,7 @@ import { LEASE_SHARE, type LeaderMessage } from '../../../protocol/leaders/leade
 import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
 import type { Sender } from '../../../protocol/leaders/members.ts'
 import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
+import type { RunningWork } from '../kit.ts'
 import {
   type NodeClock,
   noteHandlerFailure,
@@ -31,6 +32,10 @@ interface ActiveTerm {
   /** The last time at which this process was seen running while it held the lease. */
   activeAt: number
   isLost: boolean
+  hasReadSignal: boolean
+  hasCalledStop: boolean
+  /** Ends the wait of a stop for the work. */
+  releaseStop?: () => void
 }
 
 /**
@@ -119,6 +124,9 @@ export class Campaign implements RoleContender {
       this.#activeTerm?.ending.abort(signal.reason)
     })
 
+    this.#scope.onStop('call', () => this.#handleStopCall())
+    this.#scope.onStop('rounds', () => this.#endWork())
+
     try {
       while (!signal.aborted) {
         await this.#nextTerm()
@@ -133,6 +141,30 @@ export class Campaign implements RoleContender {
       if (overdue.get(name) === successors) overdue.delete(name)
       for (const proceed of successors) proceed()
     }
+  }
+
+  /** Work that calls stop() may await it, so the stop must not wait for that work. */
+  #handleStopCall(): undefined {
+    const activeTerm = this.#activeTerm
+    const caller = workContextOf(this.#scope.lyre).current?.owner
+    if (activeTerm !== undefined && caller?.signal === activeTerm.ending.signal) {
+      activeTerm.hasCalledStop = true
+      activeTerm.releaseStop?.()
+    }
+    return undefined
+  }
+
+  /** Work that has never read its signal cannot know that it has to end, so no stop waits long. */
+  #endWork(): RunningWork | undefined {
+    const activeTerm = this.#activeTerm
+    if (activeTerm === undefined || !activeTerm.hasReadSignal || activeTerm.hasCalledStop)
+      return undefined
+
+    const ended = new Promise<void>((resolve) => {
+      activeTerm.releaseStop = resolve
+    })
+    this.#scope.end()
+    return { name: `the work of ${this.#role.name}`, ended }
   }
 
   #waitForWork(successors: Set<() => void>): Promise<void> {
@@ -164,10 +196,13 @@ export class Campaign implements RoleContender {
       listeners: new Set(),
       activeAt: this.#clock.uptime(),
       isLost: false,
+      hasReadSignal: false,
+      hasCalledStop: false,
     }
 
     const leadership = this.#leadershipOf(activeTerm)
-    const { signal, isLeader } = leadership
+    const { isLeader } = leadership
+    const { signal } = activeTerm.ending
     // Work may see that the lease has run out before the timer does.
     const isCutShort = () => signal.aborted || !isLeader()
 
@@ -205,6 +240,7 @@ export class Campaign implements RoleContender {
       this.#overdueTimer.clear()
       this.#scope.settle('work-failed', 'overdue')
       this.#activeTerm = undefined
+      activeTerm.releaseStop?.()
       activeTerm.ending.abort(this.#reason('has ended'))
     }
   }
@@ -216,7 +252,10 @@ export class Campaign implements RoleContender {
       this.#clock.uptime() < (this.#machine.lease?.endsAt ?? -NEVER)
     return {
       term: this.#role.config.voters.length === 0 ? undefined : activeTerm.term,
-      signal: activeTerm.ending.signal,
+      get signal(): AbortSignal {
+        activeTerm.hasReadSignal = true
+        return activeTerm.ending.signal
+      },
       isLeader,
       lease: () => this.#leaseOf(activeTerm),
       onRenew: (listener) => {

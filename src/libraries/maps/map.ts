@@ -109,6 +109,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
       return this.#writes.idle()
     })
     scope.beforeStop(() => this.#writes.flush())
+    scope.onStop('share', () => (scope.signal.aborted ? [] : this.#writes.share()))
     scope.onStop('exit', (exit) => this.#writes.handleExit(exit))
   }
 

@@ -6,7 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
 import type { Change, Excess } from '../../../protocol/maps/pending-writes.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
-import { type Exit, noteDone, UsageError } from '../kit.ts'
+import { type Exit, noteDone, type Sharing, settleWaits, UsageError } from '../kit.ts'
 import type { MapConfirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { MapError } from './errors.ts'
@@ -31,6 +31,9 @@ export interface WriteParts {
   readonly file: MapFile | undefined
 }
 
+/** Twice the time after which a holder in a dropout exits. */
+const SHARING_MS = 60_000
+
 export class Writes {
   readonly saver: Saver | undefined
   readonly #context: MapContext
@@ -41,6 +44,7 @@ export class Writes {
   #isRetrying = false
   /** How many calls of write() have not ended. */
   #openCount = 0
+  #hasWritten = false
   /** The line of the first one. */
 
   constructor(context: MapContext, parts: WriteParts) {
@@ -61,6 +65,7 @@ export class Writes {
    */
   async write(key: string, contentOf: () => Content): Promise<void> {
     this.#openCount++
+    this.#hasWritten = true
     try {
       await this.#batches.add(() => this.#createPending(key, contentOf))
     } finally {
@@ -116,6 +121,25 @@ export class Writes {
   async flush(): Promise<void> {
     if (this.saver !== undefined) void this.#batches.add()
     await this.idle()
+  }
+
+  /**
+   * Lets a stop wait until one holder has the entries. A holder with a full disk never confirms
+   * them, so this wait has a limit.
+   */
+  share(): Sharing[] {
+    const { replica, confirmations } = this.#parts
+    const isShared = (): boolean => this.#openCount === 0 && replica.isMirrored
+    if (!this.#hasWritten || isShared() || replica.holders().length === 0) return []
+
+    const limits = { timeoutMs: SHARING_MS, signal: this.#context.scope.signal }
+    let isOver = false
+    const end = (): void => {
+      isOver = true
+      settleWaits(this.#context.scope.lyre)
+    }
+    confirmations.wait(() => undefined, limits, this.idle()).then(end, end)
+    return [{ awaited: () => (isOver || isShared() ? [] : confirmations.holderNames()) }]
   }
 
   #createPending(key: string, contentOf: () => Content): Entry {

@@ -19,6 +19,7 @@ import {
 } from '../../../protocol/services/calls.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import {
+  addResultWait,
   type Channel,
   heldEventsOf,
   type Lyre,
@@ -178,7 +179,7 @@ export class Hub {
 
   /** Lets running calls finish, and last calls leave, when the node stops. */
   #joinStop(scope: Scope): void {
-    scope.onStop('call', () => this.#finishing.handleStopCall(this.runner.currentCall()))
+    scope.onStop('call', () => void this.#finishing.handleStopCall(this.runner.currentCall()))
     scope.onStop('requests', (hurry) => {
       hurry.addEventListener('abort', () => {
         for (const call of this.#finishing.running()) this.runner.hurry(call)
@@ -190,6 +191,8 @@ export class Hub {
       for (const uuid of this.#finishing.takeCallers()) this.#queues.trackResult(uuid)
       return this.lastCalls.deliver(limits, report)
     })
+    const isWaiting = (): boolean => [...this.#caller.openCalls].some(({ isStream }) => !isStream)
+    scope.own(addResultWait(this.lyre, isWaiting))
     scope.onStop('exit', (exit) => this.lastCalls.exit(exit))
     scope.on(this.lyre, 'stop', () => {
       this.#caller.handleStop()

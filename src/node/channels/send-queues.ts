@@ -13,6 +13,7 @@ export function createSendQueues(harmony: Harmony, waiters: Waiters, sender: str
     positionOf: (uuid) => harmony.lastDeliveries.positionOf(uuid),
     handleRead: (position) => harmony.lastDeliveries.handleRead(position),
     trackResult: (uuid) => harmony.lastDeliveries.trackLastSend(uuid, 'result'),
+    watchFirst: (uuids, goalOf) => harmony.lastDeliveries.watchFirst(uuids, goalOf),
     turn: async (uuid, signal) => {
       const poll = (): true | undefined => (harmony.mustWait(uuid, sender) ? undefined : true)
       try {

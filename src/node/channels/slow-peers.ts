@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { QueuePosition } from '../../../protocol/base/queue-position.ts'
+import type { LastDeliveries } from '../../../protocol/peers/last-deliveries.ts'
 
 /** The send queues of a node, as one library sees them. */
 export interface SendQueues {
@@ -21,6 +22,8 @@ export interface SendQueues {
   handleRead(position: QueuePosition): void
   /** The last message to this peer is a result of the program, so the running stop waits for it. */
   trackResult(uuid: Uuid): void
+  /** For the step `share` of a stop. */
+  watchFirst: LastDeliveries['watchFirst']
 }
 
 /** The peers for which one library waits. */

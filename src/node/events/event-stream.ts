@@ -4,7 +4,7 @@
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { WarningEvent } from '../warnings/warning-event.ts'
 import { type Backlog, bytesOfContent } from './backlog.ts'
-import type { LyreEvent, OverrunEvent } from './events.ts'
+import type { LyreEvent, OverrunEvent, ReceivedMessage } from './events.ts'
 
 /**
  * Bytes that each queued object takes in addition to its data, measured with Node.js 20 and rounded
@@ -26,6 +26,10 @@ interface Shared {
  */
 export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEvent> {
   readonly backlog: Backlog | undefined
+  /** How often the reader has asked for an event. */
+  askCount = 0
+  /** Called when the reader asks for an event, or leaves its loop. */
+  onAsk: (() => void) | undefined
   readonly #limits: { readonly eventsMax: number; readonly eventBytesMax: number }
   readonly #ended: (stream: EventStream) => void
   readonly #overran: (() => void) | undefined
@@ -58,6 +62,19 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
     this.#overran = overran
   }
 
+  /** How many events wait. */
+  get length(): number {
+    return this.#events.length - this.#eventIndex
+  }
+
+  get isDone(): boolean {
+    return this.#done
+  }
+
+  waitingMessages(): ReceivedMessage[] {
+    return this.#events.filter((event) => event !== undefined && 'content' in event)
+  }
+
   /** Queues an event, or counts it as missed if the queue is full. */
   push(event: LyreEvent): void {
     // While the reader waits, the queue is empty: it gets the event directly.
@@ -83,6 +100,8 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
     return new Promise((resolve) => {
       this.#waiting.push(resolve)
       this.#settle()
+      this.askCount++
+      this.onAsk?.()
     })
   }
 
@@ -90,6 +109,7 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
     this.#clear()
     this.#overrunCount = 0
     this.end()
+    this.onAsk?.()
     return Promise.resolve({ done: true, value: undefined })
   }
 
@@ -110,7 +130,7 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
 
   /** @returns false if the queue is full. An empty queue takes an event of any size. */
   #queue(event: LyreEvent): boolean {
-    const count = this.#events.length - this.#eventIndex
+    const count = this.length
     if (count >= this.#limits.eventsMax) return false
     this.#weigh(event, 1)
     if (count > 0 && this.#bytes > this.#limits.eventBytesMax) {

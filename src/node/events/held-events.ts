@@ -1,5 +1,6 @@
 // Holds back the events of a program while a node starts. During its own start, the program has not
-// added its listeners yet. During that of a peer, the peer's program has not joined its groups.
+// added its listeners yet. During that of a peer, the peer's program has not joined its groups. The
+// events also wait while late listeners are about to get the present state (late-readers.ts).
 // Spec: members.md, "The start".
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -15,8 +16,10 @@ export class HeldEvents {
   /** The events that no starting peer holds back, in their order. */
   #queue: ProgramEvent[] = []
   #queueBytes = 0
-  /** Set during the node's own start. */
-  #handleFull: (() => void) | undefined
+  /** The callbacks of holdAll(). */
+  readonly #holds = new Set<() => void>()
+  /** The index in `#queue` of the next event. */
+  #next = 0
   #isDelivering = false
   readonly #ofStartingPeers = new Map<Uuid, ProgramEvent[]>()
 
@@ -26,18 +29,25 @@ export class HeldEvents {
 
   /** Whether the program has yet to get the `enter` of a peer that is here. */
   hides(uuid: Uuid): boolean {
-    return this.#handleFull !== undefined || this.#ofStartingPeers.has(uuid)
+    return this.#holds.size > 0 || this.#ofStartingPeers.has(uuid)
   }
 
-  /** @param handleFull has to end the start soon, because no event may be dropped. */
-  holdAll(handleFull: () => void): void {
-    this.#handleFull = handleFull
+  /** The events that the program has yet to get. Those about one peer are in their order. */
+  get waiting(): ProgramEvent[] {
+    return [...this.#queue.slice(this.#next), ...[...this.#ofStartingPeers.values()].flat()]
+  }
+
+  /**
+   * @param handleFull has to end the hold soon, because no event may be dropped.
+   * @returns a function that ends the hold.
+   */
+  holdAll(handleFull: () => void): () => void {
+    this.#holds.add(handleFull)
     this.isActive = true
-  }
-
-  releaseAll(): void {
-    this.#handleFull = undefined
-    this.#flush()
+    return () => {
+      this.#holds.delete(handleFull)
+      this.#flush()
+    }
   }
 
   holdPeer(uuid: Uuid): void {
@@ -53,14 +63,6 @@ export class HeldEvents {
     this.#flush()
   }
 
-  /** Forgets the held events of live values, for a program that has no use for them. */
-  dropValues(): void {
-    const isKept = ({ type }: ProgramEvent): boolean => type !== 'value'
-    this.#queue = this.#queue.filter(isKept)
-    for (const [uuid, events] of this.#ofStartingPeers)
-      this.#ofStartingPeers.set(uuid, events.filter(isKept))
-  }
-
   /** Delivers an event as soon as nothing holds it back. */
   add(event: ProgramEvent): void {
     const uuid = 'peer' in event ? event.peer.uuid : undefined
@@ -73,26 +75,31 @@ export class HeldEvents {
       return
     }
 
+    if (event.type === 'stop') {
+      this.#holds.clear()
+      for (const starting of this.#ofStartingPeers.keys()) this.releasePeer(starting)
+    }
     this.#queue.push(event)
-    if (event.type === 'stop') this.#handleFull = undefined
     if ('content' in event) this.#queueBytes += bytesOfContent(event.content)
     this.#flush()
   }
 
   #flush(): void {
-    if (this.#handleFull !== undefined) {
-      if (this.#queue.length > BEHIND_MESSAGES || this.#queueBytes > BEHIND_BYTES)
-        this.#handleFull()
-      return
-    }
     if (this.#isDelivering) return
 
-    // The loop also takes the events that listeners cause meanwhile.
+    // The loop also takes the events that listeners cause meanwhile, and ends if they begin a hold.
     this.#isDelivering = true
-    for (const event of this.#queue) this.#deliver(event)
+    while (this.#holds.size === 0 && this.#next < this.#queue.length)
+      this.#deliver(this.#queue[this.#next++] as ProgramEvent)
     this.#isDelivering = false
-    this.#queue = []
-    this.#queueBytes = 0
-    this.isActive = this.#handleFull !== undefined || this.#ofStartingPeers.size > 0
+
+    if (this.#holds.size === 0) {
+      this.#queue = []
+      this.#next = 0
+      this.#queueBytes = 0
+      this.isActive = this.#ofStartingPeers.size > 0
+    } else if (this.#queue.length > BEHIND_MESSAGES || this.#queueBytes > BEHIND_BYTES) {
+      for (const handleFull of this.#holds) handleFull()
+    }
   }
 }

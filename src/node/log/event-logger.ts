@@ -11,7 +11,7 @@ import { onAbort } from '../../base/abort-signals.ts'
 import type { Host, ProcessEnd } from '../../host/host.ts'
 import type { NodeAddresses } from '../node-addresses.ts'
 import type { AddressChange, Delay, NodePart, PeerChange } from '../node-part.ts'
-import type { DeliveryLimits } from '../run/stop-tasks.ts'
+import type { DeliveryLimits, Sharing } from '../run/stop-tasks.ts'
 import type { Membership } from '../security/membership.ts'
 import type { Failure } from '../warnings/log-failure.ts'
 import type { WarningEvent } from '../warnings/warning-event.ts'
@@ -166,6 +166,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
       timer.set(this.#host.clock.now() + timeoutMs)
       backpressure.afterWait(end)
     })
+  }
+
+  share(): Sharing[] {
+    return this.#outlets?.share() ?? []
   }
 
   /** Logs why the start failed. The record is kept, and sent after the next start. */

@@ -8,6 +8,7 @@ import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log
 import { LogBatchSender, type PeerMessage } from '../../../protocol/log/log-batch-sender.ts'
 import type { LogEntry } from '../../../protocol/log/log-buffers.ts'
 import type { Host } from '../../host/host.ts'
+import type { Sharing } from '../run/stop-tasks.ts'
 import type { Problems } from '../warnings/problems.ts'
 import type { LogChannel } from './log-channel.ts'
 import {
@@ -26,6 +27,8 @@ export interface OutletsNode {
   readonly file: UnsentRecordsFile | undefined
   bootId(): string
   endpointOf(uuid: Uuid): string | undefined
+  /** Undefined for a peer that no stop waits long for, such as a visitor. */
+  recipientNameOf(uuid: Uuid): string | undefined
   /** Tells the node to reset its timer, because pollTimeout() may have moved earlier. */
   rearmTimer(): void
   /** Writes all that is queued for peers now, because the process may end. */
@@ -178,6 +181,17 @@ export class LogOutputs {
   /** See `UnsentRecords.waitingRunCount`. */
   get waitingRunCount(): number {
     return this.#unsentRecords?.waitingRunCount ?? 0
+  }
+
+  /** The program's records need a collector, unless the state folder keeps them. */
+  share(): Sharing[] {
+    if (this.#isOff || this.#unsentRecords !== undefined) return []
+    const collectors = this.#batchSender.watchTexts()
+    if (collectors().length === 0) return []
+    this.finish()
+    return [
+      { awaited: () => collectors().flatMap((uuid) => this.#node.recipientNameOf(uuid) ?? []) },
+    ]
   }
 
   /** The node is about to stop, and waits for `isFlushed`. */

@@ -10,6 +10,7 @@ import { watchedTimers } from '../../base/timer-observer.ts'
 import { noteDone } from '../../base/work-observer.ts'
 import { UsageError } from '../../errors.ts'
 import type { Run } from '../run/run.ts'
+import type { RunningWork } from '../run/stop-tasks.ts'
 import { type WarningNode, Warnings } from '../warnings/warnings.ts'
 import type { WorkContext } from './work-context.ts'
 
@@ -89,19 +90,19 @@ export function repeat(
     }
   }
 
-  const endRounds = (): Promise<void> | undefined => {
+  const endRounds = (): RunningWork | undefined => {
     end()
     const current = awaitedRound
-    return (
-      current &&
-      new Promise((resolve) => {
-        current.release = resolve
-      })
-    )
+    if (current === undefined) return undefined
+    const ended = new Promise<void>((resolve) => {
+      current.release = resolve
+    })
+    return { name: 'a round of every()', ended }
   }
   unlistens.push(
     run.onStop('call', () => {
       if (work?.current?.round === awaitedRound) releaseStop()
+      return undefined
     }),
     run.onStop('rounds', endRounds),
     run.onStop('end', end),
@@ -169,7 +170,9 @@ async function runRounds(
       loop.onError?.(error)
       warnings.clear('round-stuck')
       const cause = causeOf(error, rankOf(node, loop))
-      const options = { subject, topic: '', cause, error, afterMs: FAILING_MS }
+      // The next round of a slow loop cannot succeed in time, so nothing is gained by waiting.
+      const afterMs = beganAt + ms - clock.now() > FAILING_MS ? 0 : FAILING_MS
+      const options = { subject, topic: '', cause, error, afterMs }
       if (!signal.aborted) {
         const text = textOf(error, subject)
         // A simulation has to know the round of the error before the warning reports it.

@@ -51,6 +51,8 @@ const LAG_BOUNDS_MS = [1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 5_000]
 export class Meter implements NodePart {
   readonly traffic = createTraffic()
   #enterCount = 0
+  /** A goodbye can turn confirmed messages into lost ones, but a counter must never fall. */
+  #confirmedMax = 0
   readonly #exits = new Map<ExitCause, number>()
   /** By direction and outcome, such as `in up`. */
   readonly #connectionChanges = new Map<string, number>()
@@ -147,6 +149,7 @@ export class Meter implements NodePart {
           ),
         ),
       ),
+      lyre_contents_total: this.#outcomeSamples(diagnostics.messages),
       lyre_dials_total: one(this.#connectionChanges.get('out dial') ?? 0),
     }
 
@@ -156,6 +159,12 @@ export class Meter implements NodePart {
       { ...METRICS[name], samples: samples[name as keyof Samples] ?? [] },
     ])
     return Object.fromEntries(metrics) as Metrics
+  }
+
+  #outcomeSamples({ confirmed, lost, dropped }: Diagnostics['messages']) {
+    this.#confirmedMax = Math.max(this.#confirmedMax, confirmed)
+    const counts = Object.entries({ confirmed: this.#confirmedMax, lost, dropped })
+    return counts.map(([outcome, count]) => sample({ outcome }, count))
   }
 
   #trafficSamples() {
@@ -188,9 +197,6 @@ function nodeSamples({ messages, ...diagnostics }: Diagnostics) {
       sample({ state }, peers.filter((peer) => peer.state === state).length),
     ),
     lyre_contents_sent_total: one(messages.sent),
-    lyre_contents_total: (['confirmed', 'lost', 'dropped'] as const).map((outcome) =>
-      sample({ outcome }, messages[outcome]),
-    ),
     lyre_contents_unconfirmed: one(messages.unconfirmed),
     lyre_queue_messages: one(messages.waiting),
     lyre_queue_bytes: one(messages.waitingBytes),

@@ -154,7 +154,8 @@ export interface LyreOptions {
   readonly expiredTimeoutMs?: number | undefined
   /**
    * The longest time for which start() waits until the node has met all running nodes, in
-   * milliseconds. Default: 2,000, or 15,000 with `scan`. With 0, start() resolves as soon as other
+   * milliseconds. Default: 2,000, and up to 10,000 while a node that a peer names as alive has not
+   * answered; 15,000 with `scan`. With 0, start() resolves as soon as other
    * nodes can find this one.
    */
   readonly searchMs?: number | undefined

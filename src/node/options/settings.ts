@@ -95,6 +95,8 @@ export interface Settings {
   /** Infinity turns the warning `nobody-heard` off. */
   readonly lonelyAfterMs: number
   readonly searchMs: number
+  /** The limit of the search while a node that a peer names as alive has not answered. */
+  readonly searchMsMax: number
   readonly isInternal: boolean
   readonly copy: boolean
   readonly zeroCopy: boolean
@@ -171,6 +173,7 @@ export function resolveOptions(given: LyreOptions, stableId?: string): Settings 
     ...timeouts,
     lonelyAfterMs: resolveLonely(options.lonelyAfterMs ?? 10_000),
     searchMs: resolveSearch(options),
+    searchMsMax: options.searchMs ?? Math.max(resolveSearch(options), SEARCH_MS_MAX),
     isInternal: options.isInternal === true,
     copy: checkType('copy', options.copy, 'boolean') ?? false,
     zeroCopy: checkType('zeroCopy', options.zeroCopy, 'boolean') ?? false,
@@ -248,6 +251,9 @@ function resolveScan({ scan = false, beacon }: LyreOptions): boolean {
   }
   return scan
 }
+
+/** Long enough for an ordinary dropout of WiFi. */
+const SEARCH_MS_MAX = 10_000
 
 function resolveSearch({ searchMs, scan, isInternal }: LyreOptions): number {
   if (searchMs !== undefined)

@@ -4,7 +4,7 @@ import { SerialQueue } from '../../base/serial-queue.ts'
 import type { Waiters } from '../../base/waiters.ts'
 import type { Clock } from '../../host/host.ts'
 import { type Linger, Run } from './run.ts'
-import { type StopStep, type StopTask, StopTasks } from './stop-tasks.ts'
+import { type RunningWork, type StopStep, type StopTask, StopTasks } from './stop-tasks.ts'
 
 /** See `Lyre.state`. */
 export type NodeState = 'stopped' | 'starting' | 'started' | 'stopping'
@@ -50,11 +50,12 @@ export class Lifecycle {
 
   /**
    * @param close is called after all earlier calls, unless there is nothing to stop. It gets the
-   *   promises of the step `call`.
+   *   results of the step `call`.
    */
-  stop(linger: Linger, close: (run: Run, readers: unknown[]) => Promise<void>): Promise<void> {
+  stop(linger: Linger, close: (run: Run, readers: RunningWork[]) => Promise<void>): Promise<void> {
     const readers = [...this.#tasks.of('call')].flatMap((task) => task() ?? [])
     const run = this.latest
+    if (run.isCleaningUp) run.endCleanup()
     if (run.stage === 'idle' || run.linger !== undefined) return this.jobs.take(async () => {})
 
     run.requestStop(linger)

@@ -38,6 +38,8 @@ export class Run {
   awaited: (() => string[]) | undefined
   /** Whether the stop has used up the time that it has after a signal. */
   isOverdue = false
+  /** Whether the program's own handler of a signal may still use the node. */
+  isCleaningUp = false
   readonly #tasks: StopTasks
   readonly #clock: Clock
   readonly #waiters: Waiters
@@ -92,6 +94,17 @@ export class Run {
       this.#waiters.settle()
     })
     this.#signalTimer.set(this.#clock.now() + SIGNALLED_MS)
+  }
+
+  /** The stop waits for this promise, or until the program calls stop() itself. */
+  awaitCleanup(cleanup: Promise<void>): void {
+    this.isCleaningUp = true
+    void cleanup.then(() => this.endCleanup())
+  }
+
+  endCleanup(): void {
+    this.isCleaningUp = false
+    this.#waiters.settle()
   }
 
   /**

@@ -29,6 +29,8 @@ export interface Unsent {
   readonly endsWithNode: boolean
   /** Whether the node has met no peer at all, so that more time would not have helped. */
   readonly isAlone?: boolean
+  /** Whether the peers have exited meanwhile, so that more time would not have helped either. */
+  readonly areGone?: boolean
 }
 
 /** Takes the work that a task of a stop has given up on. */
@@ -67,38 +69,55 @@ export interface Exit {
   isFlushed(connection: number, unreadBytes: number): boolean
 }
 
+/** Work of the program that a stop lets finish. */
+export interface RunningWork {
+  /** Such as `a round of every()`. */
+  readonly name: string
+  readonly ended: Promise<unknown>
+}
+
+/** Data of the program that one peer has to get, so that it outlives the node. */
+export interface Sharing {
+  /** The names of the peers that may still get it. Empty once one has it, or all are gone. */
+  awaited(): string[]
+  /** Called after the wait. */
+  lost?(): Unsent[]
+}
+
 /**
- * The steps of a stop in their order, with the arguments of their tasks. The stop waits for a
- * promise that a task returns, but only for the step's share of the time.
+ * The steps of a stop in their order, with their tasks. The stop waits for what a task returns, but
+ * only for the step's share of the time.
  */
-interface StopArguments {
+interface Steps {
+  /** stop() was called, and its caller is still running. Readers finish what they have taken. */
+  call(): RunningWork | undefined
+  /** Loops and the terms of leaders end, and their work finishes. */
+  rounds(): RunningWork | undefined
   /**
-   * stop() was called, and its caller is still running. The reader of a feed finishes its entry.
+   * New requests of peers are refused, and running ones finish. `hurry` asks them to give up, and
+   * `graceEnd` is aborted a little earlier.
    */
-  call: []
-  /** Loops end, and their running rounds finish. */
-  rounds: []
-  /** New requests of peers are refused, and running ones finish. `hurry` asks them to give up. */
-  requests: [hurry: AbortSignal]
+  requests(hurry: AbortSignal, graceEnd: AbortSignal): Promise<unknown> | undefined
   /** Libraries send or save what is queued. The hooks of `lyre.beforeStop()` run here. */
-  flush: [context: Parameters<StopHook>[0], report: ReportUnsent]
-  /** The same for stores, which stay open until the rounds and requests have ended. */
-  stores: StopArguments['flush']
+  flush(context: Parameters<StopHook>[0], report: ReportUnsent): unknown
+  /** Comes before `stores`, and again after `deliver`. */
+  share(): Sharing[]
+  /** Like `flush`, for stores, which stay open until the rounds and requests have ended. */
+  stores: Steps['flush']
   /** The last work of the program goes to the peer machine. A task never rejects. */
-  deliver: [limits: DeliveryLimits, report: ReportUnsent]
+  deliver(limits: DeliveryLimits, report: ReportUnsent): Promise<unknown> | undefined
   /** The connections are closed. Nothing waits for this step. */
-  end: []
+  end(): void
   /**
    * Replaces the other steps if the process exits. A task sends what can leave at once, and names
    * the rest. It may be called twice.
    */
-  exit: [exit: Exit]
+  exit(exit: Exit): void
 }
 
-export type StopStep = keyof StopArguments
+export type StopStep = keyof Steps
 
-/** Returns a promise, or undefined if there is nothing to wait for. */
-export type StopTask<Step extends StopStep> = (...given: StopArguments[Step]) => unknown
+export type StopTask<Step extends StopStep> = Steps[Step]
 
 /** The tasks for the stops of one node. */
 export class StopTasks {

@@ -8,7 +8,7 @@ import type { LyreOptions } from '../options/options.ts'
 import type { WarningEvent } from '../warnings/warning-event.ts'
 
 /** How long a start waits for collectors. */
-const REPORT_MS = 2_000
+export const REPORT_MS = 2_000
 const NAME_SUFFIX = '/last-run'
 
 interface Visitor {
@@ -39,17 +39,7 @@ export async function deliverEarlierRun(
 ): Promise<void> {
   let visitor: Visitor | undefined
   try {
-    visitor = create({
-      ...options,
-      // With the name or the headers of the program, it would get the program's messages.
-      name: `${options.name}${NAME_SUFFIX}`,
-      headers: { [VISITOR_HEADER]: 'yes' },
-      log: { ...options.log, level: 'error' },
-      want: [],
-      awaitInterface: false,
-      isInternal: true,
-      searchMs: 0,
-    })
+    visitor = create(optionsOfDelivery(options))
     visitor.on('warning', (warning) => warning.code === 'log-unsent' && warn(warning))
     await visitor.start({ signal })
     await visitor.stop({ lingerMs: REPORT_MS, signal })
@@ -58,4 +48,19 @@ export async function deliverEarlierRun(
   }
   // Otherwise it would also log the end of the process.
   if (visitor) visitor.logLevel = 'off'
+}
+
+/** @param options those of the program's node, with its name. */
+export function optionsOfDelivery(options: LyreOptions): LyreOptions {
+  return {
+    ...options,
+    // With the name or the headers of the program, it would get the program's messages.
+    name: `${options.name}${NAME_SUFFIX}`,
+    headers: { [VISITOR_HEADER]: 'yes' },
+    log: { ...options.log, level: 'error' },
+    want: [],
+    awaitInterface: false,
+    isInternal: true,
+    searchMs: 0,
+  }
 }

@@ -203,7 +203,7 @@ export function optionsOfSibling(
     limits,
     // Lyre itself runs the siblings that stand for a tab or a device.
     isInternal: parent.isInternal || via !== undefined,
-    searchMs: via === undefined ? parent.searchMs : 0,
+    searchMs: via === undefined ? givenSearchMs(parent) : 0,
     beacon: parent.beacon && !lightweight,
     interface: interfaces,
     // If the parent has one fixed port, the sibling cannot use it.
@@ -231,4 +231,9 @@ export function hooksOfSibling(parent: SimulationHooks): SimulationHooks {
     handleEvent() {},
     handleEmitted() {},
   }
+}
+
+/** Undefined if the parent has the default search, which may be extended. */
+function givenSearchMs({ searchMs, searchMsMax }: Settings): number | undefined {
+  return searchMs < searchMsMax ? undefined : searchMs
 }

@@ -8,12 +8,12 @@ import type { ListQueries } from '../lists/list-queries.ts'
 import type { NodeCore } from '../node-core.ts'
 
 /**
- * Waits for at most `searchMs`. It never rejects, because a program has to run without a network.
+ * Waits for at most `searchMsMax`. It never rejects, because a program has to run without a
+ * network.
  */
 export async function searchAtStart(
   { host, settings, events, sender }: NodeCore,
   lists: ListQueries,
-  openValuesOnTrial: () => () => void,
   signal: AbortSignal,
 ): Promise<void> {
   const search = new AbortController()
@@ -21,18 +21,20 @@ export async function searchAtStart(
   if (signal.aborted) search.abort()
 
   // No HELLO has left yet, because a dial takes at least a turn of the event loop.
-  events.held.holdAll(() => search.abort())
+  const release = events.held.holdAll(() => search.abort())
   if (sender.hasRoomForGroup) sender.joinAny(STARTING_GROUP)
-  const endTrial = openValuesOnTrial()
 
-  const limits = { signal: search.signal, timeoutMs: settings.searchMs }
+  const limits = {
+    signal: search.signal,
+    timeoutMs: settings.searchMs,
+    extendedMs: settings.searchMsMax,
+  }
   await lists.sync({ group: '', listens: 'start', isOfStart: true, ...limits }, {}).catch(() => {})
   unlisten()
 
   // By then, the code after `await start()` has added its listeners and joined its groups.
   host.clock.defer(() => {
-    endTrial()
     sender.leaveAny(STARTING_GROUP)
-    events.held.releaseAll()
+    release()
   })
 }

@@ -2,6 +2,7 @@
 // as the operating system accepts immediately, and lists the rest in one warning.
 // Spec: harmony.md 6.9.
 
+import { isSignalCode } from '../../base/signalled-stop.ts'
 import type { ProcessEnd } from '../../host/host.ts'
 import type { NodeCore } from '../node-core.ts'
 import type { Exit } from '../run/stop-tasks.ts'
@@ -10,7 +11,8 @@ import type { UnsentWarning } from './unsent-warning.ts'
 /**
  * Runs in Lyre's listener of `exit`, which comes before the program's own listeners. Those may
  * still send, log or change the exit code, so the node sends a second time after them. It says
- * goodbye only after the code 0, because peers should not take a crash for an orderly stop.
+ * goodbye only after the code 0 or that of a signal, because peers should not take a crash for an
+ * orderly stop.
  */
 export function endAtExit(
   node: NodeCore,
@@ -18,12 +20,13 @@ export function endAtExit(
   { code, print, afterHandlers = (step) => step(code) }: ProcessEnd & { readonly type: 'exit' },
 ): void {
   node.driver.writesAtOnce = true
+  node.sender.reunion.end()
   node.usageWarnings.printAtExit = print
   sendLastMessages(node, warning, code)
 
   afterHandlers((finalCode) => {
     const exit = sendLastMessages(node, warning, finalCode)
-    if (finalCode !== 0) return
+    if (finalCode !== 0 && !isSignalCode(finalCode)) return
     node.harmony.lastDeliveries.sayGoodbye(exit.callees)
     exit.write()
   })

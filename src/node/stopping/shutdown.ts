@@ -3,15 +3,21 @@
 // (run/stop-tasks.ts).
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { publicGroups, STOPPING_GROUP } from '../../../protocol/channels/channels.ts'
 import type { Owed } from '../../../protocol/peers/last-deliveries.ts'
 import { onAbort } from '../../base/abort-signals.ts'
 import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
 import { createWarning } from '../../base/warn.ts'
 import type { NodeCore } from '../node-core.ts'
 import type { Run } from '../run/run.ts'
-import type { DeliveryLimits, ReportUnsent, StopHook, StopTask } from '../run/stop-tasks.ts'
+import type {
+  DeliveryLimits,
+  ReportUnsent,
+  RunningWork,
+  StopHook,
+  StopTask,
+} from '../run/stop-tasks.ts'
 import type { MeshApi } from '../transport/simulation-hooks.ts'
+import { countWaitingMessages, withdraw } from './last-messages.ts'
 import { BRIEF_MS, type StopDeadlines } from './stop-deadlines.ts'
 import type { UnsentWarning } from './unsent-warning.ts'
 
@@ -40,7 +46,7 @@ export class Shutdown {
    * @param readers the results of the step `call`.
    * @param awaitsRequests whether running requests of peers may finish.
    */
-  async stop(readers: readonly unknown[], awaitsRequests: boolean): Promise<void> {
+  async stop(readers: readonly RunningWork[], awaitsRequests: boolean): Promise<void> {
     const { host, driver } = this.#node
     const { network } = this.#run
     const deadlines = this.#deadlines
@@ -52,21 +58,19 @@ export class Shutdown {
     }
 
     await this.#letReadersFinish(readers)
-    let restoreGroups: (() => void) | undefined
-    const announcement = host.clock.timer(() => {
-      restoreGroups = this.#announce()
-    })
+    const announcement = host.clock.timer(() => this.#announce())
     if (deadlines.isPatient) announcement.set(driver.now() + BRIEF_MS)
 
     await this.#askForeignPeersDuring(this.#endWork(awaitsRequests))
     await this.#askForeignPeersDuring(this.#handOver(deadlines.brief()))
+    await this.#share()
+    this.#node.sender.reunion.end()
     const { late, exited } = await this.#awaitConfirmations()
     if (deadlines.allowsTime) this.#warning.handleUnconfirmed(late, exited)
     await this.#deliverLog(deadlines.forLog())
     await this.#sayGoodbyeAndClose(network.mesh)
 
     announcement.set(NEVER)
-    restoreGroups?.()
     this.#end()
   }
 
@@ -82,35 +86,26 @@ export class Shutdown {
   // The steps.
 
   /** A timeout gives no warning here, because the feed reports it. */
-  async #letReadersFinish(readers: readonly unknown[]): Promise<void> {
+  async #letReadersFinish(readers: readonly RunningWork[]): Promise<void> {
     const limits = this.#deadlines.forReaders()
     if (readers.length === 0 || limits.timeoutMs === 0) return
-    const haveEnded = this.#watchAll([Promise.allSettled(readers)])
-    await this.#waitLong(haveEnded, limits, () => ['the handler of a feed'])
+    const running = this.#follow(readers)
+    await this.#waitLong(() => running().length === 0, limits, running)
     this.#deadlines.restart()
   }
 
-  /**
-   * A long stop emits its event early, because programs switch their outputs off there. The program
-   * gets no message after that, so peers have to know that the node is no longer a recipient
-   * (harmony.md 6).
-   * @returns a function that restores the groups for the next start. Call it after the goodbye.
-   */
-  #announce(): (() => void) | undefined {
-    const { harmony, waiters, events, sender } = this.#node
-    waiters.reject(STOPPED, { onlyForPeers: true })
-    this.#run.change('announce')
-    events.emitStop()
-    // After the goodbye, peers know it already.
-    if (!this.#run.isOnline) return undefined
+  /** A long stop emits its event early, because programs switch their outputs off there. */
+  #announce(): void {
+    const run = this.#run
+    if (run.isAnnounced || run.network === undefined) return
+    if (!run.isCleaningUp) this.#endWaitsForPeers()
+    run.change('announce')
+    this.#node.events.emitStop()
+    withdraw(this.#node)
+  }
 
-    const groups = publicGroups(harmony.ownGroups())
-    for (const group of groups) sender.leaveAny(group)
-    if (sender.hasRoomForGroup) sender.joinAny(STOPPING_GROUP)
-    return () => {
-      sender.leaveAny(STOPPING_GROUP)
-      for (const group of groups) if (sender.hasRoomForGroup) sender.joinAny(group)
-    }
+  #endWaitsForPeers(): void {
+    this.#node.waiters.reject(STOPPED, { onlyForPeers: true })
   }
 
   /**
@@ -131,58 +126,114 @@ export class Shutdown {
    */
   #endWork(awaitsRequests: boolean): Promise<void> | undefined {
     const run = this.#run
-    const hurry = new AbortController()
+    const urges = { hurry: new AbortController(), graceEnd: new AbortController() }
     const rounds = [...run.tasksOf('rounds')].flatMap((task) => task() ?? [])
-    const requests = [...run.tasksOf('requests')].flatMap((task) => task(hurry.signal) ?? [])
+    const requests = [...run.tasksOf('requests')]
+      .flatMap((task) => task(urges.hurry.signal, urges.graceEnd.signal) ?? [])
+      .map((ended) => ({ name: 'a running call', ended }))
     const work = [...rounds, ...requests, ...run.tasksOf('flush'), ...run.tasksOf('stores')]
-    if (work.length === 0) return undefined
-    return this.#runHooks(rounds, awaitsRequests ? requests : [], hurry)
+    if (work.length === 0 && !run.isCleaningUp) return undefined
+    return this.#runHooks(rounds, awaitsRequests ? requests : [], urges)
   }
 
-  /**
-   * @param rounds the ends of the running rounds. `requests` has those of the requests of peers.
-   */
   async #runHooks(
-    rounds: readonly unknown[],
-    requests: readonly unknown[],
-    hurry: AbortController,
+    rounds: readonly RunningWork[],
+    requests: readonly RunningWork[],
+    { hurry, graceEnd }: Readonly<Record<'hurry' | 'graceEnd', AbortController>>,
   ): Promise<void> {
     const deadlines = this.#deadlines
-    const haveRoundsEnded = this.#watchAll(rounds)
-    const haveRequestsEnded = this.#watchAll(requests)
-    const haveHandlersEnded = (): boolean => haveRoundsEnded() && haveRequestsEnded()
+    const runningRounds = this.#follow(rounds)
+    const runningRequests = this.#follow(requests)
+    const running = (): string[] => [...runningRounds(), ...runningRequests()]
+    const haveEnded = (): boolean => running().length === 0
     const timeout = new AbortController()
-    const calls: Promise<void>[] = []
+    const calls: RunningWork[] = []
     const callHooks = (step: 'flush' | 'stores'): void => {
       const { timeoutMs } = deadlines.brief()
       const context = { signal: timeout.signal, timeoutMs, isSignalled: this.#run.isSignalled }
-      for (const task of this.#run.tasksOf(step)) calls.push(this.#callHook(task, context))
+      for (const task of this.#run.tasksOf(step))
+        calls.push({ name: step, ended: this.#callHook(task, context) })
     }
 
     // A handler may still use a library, but it may also wait for one to close.
-    if (!haveHandlersEnded()) await this.#waitUntil(haveHandlersEnded, deadlines.brief(GRACE_SHARE))
+    if (!haveEnded()) await this.#waitUntil(haveEnded, deadlines.brief(GRACE_SHARE))
+    graceEnd.abort(STOPPED)
+    const handlersEnd = haveEnded() ? undefined : this.#letHandlersReturn(running, hurry)
+    if (this.#run.isCleaningUp) await this.#letProgramCleanUp(handlersEnd)
     callHooks('flush')
-    if (!haveHandlersEnded()) {
-      const awaited = (): string[] => [haveRoundsEnded() ? 'a running call' : 'a round of every()']
-      await this.#letHandlersReturn(haveHandlersEnded, hurry, awaited)
-    }
+    if (handlersEnd !== undefined) await handlersEnd
+    const sharing = this.#share()
+    if (sharing !== undefined) await sharing
     callHooks('stores')
 
-    const haveHooksEnded = this.#watchAll(calls)
+    const runningHooks = this.#follow(calls)
+    const haveHooksEnded = (): boolean => runningHooks().length === 0
     const reason = await this.#waitUntil(haveHooksEnded, deadlines.brief())
+    const [lateRound] = runningRounds()
     if (deadlines.allowsTime) {
-      if (!haveRoundsEnded()) this.#warn(LATE_ROUND)
+      if (lateRound !== undefined) this.#warn(describeLate(lateRound))
       else if (!haveHooksEnded()) this.#warn(LATE)
     }
     if (!haveHooksEnded()) timeout.abort(reason)
   }
 
-  async #letHandlersReturn(
-    haveEnded: () => boolean,
-    hurry: AbortController,
-    awaited: () => string[],
-  ): Promise<void> {
+  /**
+   * The program's own handler of a signal may use the node and its libraries, but the event `stop`
+   * does not wait for it.
+   */
+  async #letProgramCleanUp(handlersEnd: Promise<void> | undefined): Promise<void> {
+    const run = this.#run
     const deadlines = this.#deadlines
+    void Promise.resolve(handlersEnd).then(() => run.isCleaningUp && this.#announce())
+    await this.#waitUntil(() => !run.isCleaningUp, { signal: deadlines.signal, timeoutMs: NEVER })
+    if (run.isAnnounced) this.#endWaitsForPeers()
+    deadlines.restart()
+  }
+
+  /**
+   * Waits until each kept value, entry, edit and log record has reached one peer that needs it.
+   * @returns undefined if there is nothing to wait for.
+   */
+  #share(): Promise<void> | undefined {
+    const deadlines = this.#deadlines
+    const { network } = this.#run
+    if (network === undefined || !(deadlines.isPatient || deadlines.isProlonged)) return undefined
+
+    // If the program has named a `lingerMs`, the stores need a part of it to close.
+    const limits = deadlines.isPatient
+      ? deadlines.forRecipients()
+      : deadlines.brief(1 - GRACE_SHARE)
+    const { reunion } = this.#node.sender
+    if (reunion.peers !== undefined) {
+      return this.#waitLong(
+        () => reunion.peers === undefined,
+        limits,
+        () => reunion.awaited(),
+      ).then(() => {
+        reunion.end()
+        if (deadlines.isPatient) deadlines.restart()
+        return this.#share()
+      })
+    }
+
+    const sharings = [...this.#run.tasksOf('share')].flatMap((task) => task())
+    const awaited = (): string[] => {
+      const names = sharings.flatMap((sharing) => sharing.awaited())
+      this.#node.driver.run()
+      return [...new Set(names)]
+    }
+    if (awaited().length === 0) return undefined
+
+    return this.#waitLong(() => awaited().length === 0, limits, awaited).then(() => {
+      this.#report(sharings.flatMap((sharing) => sharing.lost?.() ?? []))
+      if (deadlines.isPatient) deadlines.restart()
+    })
+  }
+
+  /** @param running gives the names of the rounds and requests that have not ended. */
+  async #letHandlersReturn(running: () => string[], hurry: AbortController): Promise<void> {
+    const deadlines = this.#deadlines
+    const haveEnded = (): boolean => running().length === 0
     const isPatient = deadlines.forHandlers().timeoutMs > 0
     // If the program has named a `lingerMs`, the stores need a part of it to close.
     await this.#waitUntil(haveEnded, deadlines.brief(isPatient ? 1 : 1 - GRACE_SHARE))
@@ -190,7 +241,7 @@ export class Shutdown {
 
     if (!haveEnded()) {
       hurry.abort()
-      await this.#waitLong(haveEnded, deadlines.forHandlers(), awaited)
+      await this.#waitLong(haveEnded, deadlines.forHandlers(), running)
     }
     deadlines.restart()
   }
@@ -255,6 +306,7 @@ export class Shutdown {
     const { hooks, harmony, parts, driver } = this.#node
     const deadlines = this.#deadlines
 
+    countWaitingMessages(this.#node)
     this.#run.change('leave')
     hooks?.handleAction({ type: 'stop' })
     driver.closeTimer()
@@ -317,21 +369,24 @@ export class Shutdown {
     this.#run.awaited = undefined
   }
 
-  /** @returns a function that says whether all promises have resolved. */
-  #watchAll(promises: readonly unknown[]): () => boolean {
-    let count = promises.length
-    for (const promise of promises) {
-      void Promise.resolve(promise).then(() => {
-        count--
+  /** @returns a function that gives the names of the work that has not ended. */
+  #follow(work: readonly RunningWork[]): () => string[] {
+    const running = new Set(work)
+    for (const one of work) {
+      const end = (): void => {
+        running.delete(one)
         this.#node.waiters.settle()
-      })
+      }
+      one.ended.then(end, end)
     }
-    return () => count === 0
+    return () => [...new Set([...running].map(({ name }) => name))]
   }
 }
 
 const STOPPED = 'the node stopped during this wait'
 const LATE =
   'the node stops before a library has sent all that it has queued: give stop() a longer lingerMs'
-const LATE_ROUND =
-  'the node stops before a round of every() has ended: end the round when its signal is aborted'
+
+function describeLate(work: string): string {
+  return `the node stops before ${work} has ended: end it when its signal is aborted`
+}

@@ -33,6 +33,10 @@ export class UnsentWarning {
   handleStop(unsent: readonly Unsent[]): void {
     const losses = lossesOf(unsent, this.#run.isSignalled)
     if (losses.length === 0) return
+    if (losses.every(({ areGone }) => areGone)) {
+      this.#warnOfGone(losses)
+      return
+    }
     const text = losses.every(({ isAlone }) => isAlone)
       ? `the node stops before it has met any peer, so ${listWork(losses)} reached nobody: await lyre.waitForPeers(1) first`
       : `the node stops without a confirmation, so ${listWork(losses)} may be lost: give stop() a longer lingerMs`
@@ -45,7 +49,10 @@ export class UnsentWarning {
 
     // A peer that is gone needs no live value.
     const losses = this.describe(exited.map((owed) => ({ ...owed, hasValue: false })))
-    if (losses.length === 0) return
+    if (losses.length > 0) this.#warnOfGone(losses)
+  }
+
+  #warnOfGone(losses: readonly Unsent[]): void {
     const text = `a peer has stopped or exited during the stop, so ${listWork(losses)} may be lost: use a feed for data that must arrive`
     this.#usageWarnings.warn('work-unsent', text)
   }

@@ -2,13 +2,14 @@
 // it. A stop then first lets the node meet them, and reports the values that some peer still lacks.
 // Values that were sent are tracked sends, and shutdown.ts waits for those.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { OwnValueRecord } from '../../../protocol/values/own-values.ts'
 import type { Channels } from '../channels/channels.ts'
 import type { PublicNode } from '../public-node.ts'
-import type { DeliveryLimits, Exit, ReportUnsent, Unsent } from '../run/stop-tasks.ts'
+import type { DeliveryLimits, Exit, ReportUnsent, Sharing, Unsent } from '../run/stop-tasks.ts'
 import { isOfProgram, VALUES_CHANNEL, type Values } from '../values/values.ts'
 import { meetChannel } from './young-node-delivery.ts'
 
@@ -46,6 +47,29 @@ export class ValueDelivery {
     }
     report(this.#undelivered({ isComplete: true, missing: [] }))
     return undefined
+  }
+
+  /** Each value with `keepMs` has to reach one of the peers that subscribe to it. */
+  share(): Sharing[] {
+    const { lastDeliveries } = this.#harmony
+    const kept = this.#ownValues().filter(({ keepMs }) => keepMs > 0)
+    if (kept.length > 0) this.#values.sendLast()
+
+    return kept.map((value) => {
+      const { outgoing } = this.#values
+      const isOwed = (uuid: Uuid): boolean => outgoing.isOwed(uuid, value.key)
+      // A peer gets the values only after it has opened their channel, which a dropout delays.
+      const members = this.#harmony.peers(GROUP).map(({ uuid }) => uuid)
+      const readers = [...outgoing.holdersOf(value.key), ...members.filter(isOwed)]
+      const watch = lastDeliveries.watchFirst(readers, (uuid) =>
+        isOwed(uuid) ? undefined : lastDeliveries.keptPositionOf(uuid),
+      )
+      const lost = (): Unsent[] => {
+        const peers = watch.vanished()
+        return peers.length === 0 ? [] : [{ ...this.#describe(value, peers), areGone: true }]
+      }
+      return { awaited: watch.awaited, lost }
+    })
   }
 
   exit({ unsent, write }: Exit): void {

@@ -18,15 +18,11 @@ import type {
 import type { SessionOffer } from '../../../protocol/peers/peer/session-resumption.ts'
 import type { Mark } from '../../../protocol/peers/peer/written-messages.ts'
 import type {
-  HeartbeatList,
-  HeartbeatListRequest,
-} from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
-import type {
   Agreement,
   KnownSession,
   SessionToken,
 } from '../../../protocol/zmtp/session-mechanism.ts'
-import type { ZmtpLimits } from '../../../protocol/zmtp/zmtp.ts'
+import type { PeerCommand, ZmtpLimits } from '../../../protocol/zmtp/zmtp.ts'
 import { HELLO_BYTES_MAX, type ZreCommand, type ZreMessage } from '../../../protocol/zre/zre.ts'
 import type { Stream, StreamHandlers } from '../../host/host.ts'
 import type { Membership } from '../security/membership.ts'
@@ -76,8 +72,7 @@ export type ConnectionEvent =
     }
   /** The answer to the PING with this number. */
   | { readonly type: 'pong'; readonly number: number | undefined }
-  | HeartbeatListRequest
-  | HeartbeatList
+  | PeerCommand
   /** Many frames or commands were read without a whole message. There may be more to read. */
   | { readonly type: 'passed' }
   /** The other side broke the protocol. Nothing follows. */
@@ -323,7 +318,7 @@ export abstract class MeshConnection
    * Queues an indirect-heartbeat command: a request for the other side's heartbeat list, or our own
    * heartbeat list.
    */
-  abstract sendHeartbeatCommand(command: HeartbeatListRequest | HeartbeatList): void
+  abstract sendPeerCommand(command: PeerCommand): void
   /** How many bytes were queued since startResendBuffer(). */
   protected abstract get position(): number
   /** Memory of everything that is kept until the other side confirms it. */

@@ -14,10 +14,7 @@ import { FairSlots } from '../../../protocol/base/fair-slots.ts'
 import type { ConnectionChange, Continuation } from '../../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
 import type { Mailbox } from '../../../protocol/peers/peer/mailbox.ts'
-import type {
-  HeartbeatList,
-  HeartbeatListRequest,
-} from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
+import type { PeerCommand } from '../../../protocol/zmtp/zmtp.ts'
 import type { ZreMessage } from '../../../protocol/zre/zre.ts'
 import { CLOSED_BY_PEER } from '../../host/close-reasons.ts'
 import type { Host, Stream, StreamHandlers, StreamServer } from '../../host/host.ts'
@@ -73,11 +70,7 @@ export interface MeshHandlers {
    */
   activity(id: ConnectionId, now: number, isUnfinished: boolean): void
   message(id: ConnectionId, message: ZreMessage, now: number): void
-  heartbeatCommand(
-    id: ConnectionId,
-    command: HeartbeatListRequest | HeartbeatList,
-    now: number,
-  ): void
+  peerCommand(id: ConnectionId, command: PeerCommand, now: number): void
   /** A batch of reading has ended. A held or throttled connection may have more messages. */
   batchRead(): void
   /** @returns the messages to write over a connection. */
@@ -251,17 +244,15 @@ export class Mesh {
   }
 
   /**
-   * Sends an indirect-heartbeat command. It is dropped if the other side does not read, because a
-   * later one replaces it.
+   * A command about heartbeats is dropped if the other side does not read, because a later one
+   * replaces it.
    */
-  heartbeatCommand(id: ConnectionId, command: HeartbeatListRequest | HeartbeatList): void {
+  peerCommand(id: ConnectionId, command: PeerCommand): void {
     const connection = this.#connections.get(id)
-    if (
-      connection === undefined ||
-      connection.stream.backlogBytes + connection.outputBytes > this.#options.backlogBytesMax
-    )
-      return
-    connection.sendHeartbeatCommand(command)
+    if (connection === undefined) return
+    const backlogBytes = connection.stream.backlogBytes + connection.outputBytes
+    if (command.type !== 'stopping' && backlogBytes > this.#options.backlogBytesMax) return
+    connection.sendPeerCommand(command)
     this.#schedule(connection)
   }
 
@@ -595,6 +586,7 @@ export class Mesh {
       switch (event.type) {
         case 'ready':
         case 'pong':
+        case 'stopping':
         case 'heartbeat-list-request':
         case 'heartbeat-list':
         case 'passed':
@@ -716,9 +708,10 @@ export class Mesh {
         break
       }
 
+      case 'stopping':
       case 'heartbeat-list-request':
       case 'heartbeat-list':
-        this.#handlers.heartbeatCommand(id, event, now)
+        this.#handlers.peerCommand(id, event, now)
         break
       case 'passed':
         this.#count('frames-passed-over')

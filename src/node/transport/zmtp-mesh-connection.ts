@@ -6,15 +6,12 @@ import type { Claim } from '../../../protocol/devices/device.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
 import type { ResendableMessages } from '../../../protocol/peers/peer/mailbox.ts'
 import { isContent } from '../../../protocol/peers/peer/queued-message.ts'
-import type {
-  HeartbeatList,
-  HeartbeatListRequest,
-} from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import {
   AcceptingMechanism,
   DiallingMechanism,
-  stallReportOf,
+  notesOf,
 } from '../../../protocol/zmtp/session-mechanism.ts'
+import type { PeerCommand } from '../../../protocol/zmtp/zmtp.ts'
 import { ZmtpConnection, type ZmtpMessage } from '../../../protocol/zmtp/zmtp.ts'
 import {
   contentOf,
@@ -172,7 +169,7 @@ class ZmtpMeshConnection extends MeshConnection {
       case 'ready': {
         const uuid = decodeIdentity(event.identity)
         const agreed = this.#session?.agreement
-        const agreement = agreed && { ...agreed, stall: stallReportOf(event.metadata) }
+        const agreement = agreed && { ...agreed, ...notesOf(event.metadata) }
         const claim = this.#terms?.claim
         this.#session = undefined
         this.#terms = undefined
@@ -181,6 +178,7 @@ class ZmtpMeshConnection extends MeshConnection {
 
       case 'pong':
         return { type: 'pong', number: decodeNumber(event.context) }
+      case 'stopping':
       case 'heartbeat-list-request':
       case 'heartbeat-list':
       case 'closed':
@@ -223,8 +221,8 @@ class ZmtpMeshConnection extends MeshConnection {
     this.zmtp.reportProgress()
   }
 
-  sendHeartbeatCommand(command: HeartbeatListRequest | HeartbeatList): void {
-    this.zmtp.sendHeartbeatCommand(command)
+  sendPeerCommand(command: PeerCommand): void {
+    this.zmtp.sendPeerCommand(command)
   }
 
   protected get position(): number {

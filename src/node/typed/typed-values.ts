@@ -4,7 +4,6 @@ import type { Path } from '../../../protocol/base/plain-data.ts'
 import type { PeerValue } from '../../../protocol/values/peer-values.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
 import { jsonSchemaOf } from '../../base/json-schema.ts'
-import { warnOfMqttPattern } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import { warnOfDates } from '../advice/dates.ts'
 import type { ValueEvent } from '../events/events.ts'
@@ -25,6 +24,7 @@ import {
   type PatternOf,
   type PatternsAt,
 } from '../values/key-validators.ts'
+import { refuseForeignWildcards } from '../values/own-subscriptions.ts'
 import { topicOf, ValidatedValues } from '../values/validated-values.ts'
 import { encodeOwnValue, type ValueOptions } from '../values/values.ts'
 import { Warnings } from '../warnings/warnings.ts'
@@ -93,7 +93,7 @@ export function typedValues<Keys extends KeySchemas>(lyre: Lyre, keys: Keys): Ty
     throw new UsageError('typedValues() takes the node and the validators of its keys')
   }
   const validators = new KeyValidators(keys)
-  for (const pattern of validators.patterns) warnOfMqttPattern(lyre, pattern)
+  for (const pattern of validators.patterns) refuseForeignWildcards(pattern)
   return new NodeValues(lyre, validators) as unknown as TypedValues<Keys>
 }
 

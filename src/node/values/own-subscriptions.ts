@@ -9,9 +9,7 @@ import {
 } from '../../../protocol/values/subscriptions.ts'
 import { VALUE_KEY_BYTES_MAX } from '../../../protocol/values/values.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
-import { warnOfMqttPattern } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
-import type { WarningNode } from '../warnings/warnings.ts'
 
 /** What the subscriptions need of their node. */
 export interface SubscriptionsNode {
@@ -28,10 +26,7 @@ export interface SubscriptionsNode {
  * @returns the subscriptions without duplicates.
  * @throws UsageError
  */
-export function checkSubscriptions(
-  given: string | readonly string[],
-  node?: WarningNode,
-): readonly string[] {
+export function checkSubscriptions(given: string | readonly string[]): readonly string[] {
   const subscriptions: readonly unknown[] = Array.isArray(given) ? given : [given]
   for (const subscription of subscriptions) {
     if (
@@ -43,9 +38,19 @@ export function checkSubscriptions(
         `want has to be a key of 1 to ${VALUE_KEY_BYTES_MAX} bytes of UTF-8, a pattern such as room/*, or a list of these`,
       )
     }
-    warnOfMqttPattern(node, subscription)
+    refuseForeignWildcards(subscription)
   }
   return limited(new Set(subscriptions as readonly string[]))
+}
+
+/** `#` and `+` of MQTT as a level of a path, and `>` of NATS at the end. */
+const FOREIGN_WILDCARDS = /(?<=^|\/)[#+](?=\/|$)|(?<=^|\.)>$/g
+
+/** @throws UsageError for a wildcard that would match nothing here. */
+export function refuseForeignWildcards(pattern: string): void {
+  const meant = pattern.replace(FOREIGN_WILDCARDS, '*')
+  if (meant === pattern) return
+  throw new UsageError(`#, + and > are no wildcards in the pattern ${pattern}: use ${meant}`)
 }
 
 /**

@@ -4,7 +4,6 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { Path } from '../../../protocol/base/plain-data.ts'
-import { NEVER } from '../../../protocol/base/time.ts'
 import type { KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
@@ -95,7 +94,7 @@ export interface ValuesNode extends SubscriptionsNode {
   readonly self: Actor
   channel(name: string): Channel
   /** The last message to this peer has a value of the program. */
-  trackSend(uuid: Uuid): void
+  trackSend(uuid: Uuid, kind: 'value' | 'kept'): void
   /** All groups that peers are in, also those that the application does not see. */
   peerGroups(): string[]
   members(group: string): Peer[]
@@ -109,7 +108,6 @@ export interface ValuesNode extends SubscriptionsNode {
   /** Counts something that was ignored. */
   count(reason: string): void
   addMetrics(source: () => ValueSamples): () => void
-  beforeStop(hook: () => unknown): () => void
 }
 
 /** The overhead of a message: the header of a WHISPER and the channel prefix. */
@@ -146,8 +144,6 @@ export class Values {
   readonly #unseenListeners = new Set<(change: ValueChange) => void>()
   readonly #changeCounts = { in: 0, out: 0 }
   #hasWarned = false
-  /** They undo what the constructor has registered at the node. */
-  readonly #undos: readonly (() => void)[]
 
   /**
    * Opens the channel.
@@ -181,15 +177,8 @@ export class Values {
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
-    this.#undos = [node.beforeStop(() => this.sendLast()), node.addMetrics(() => this.#samples())]
+    node.addMetrics(() => this.#samples())
     for (const peer of this.#channel.peers()) this.#enter(peer)
-  }
-
-  /** Ends the exchange without any event. Only for values that nothing has used. */
-  close(): void {
-    this.#channel.removeAllListeners().close()
-    this.#timer.set(NEVER)
-    for (const undo of this.#undos) undo()
   }
 
   /** @throws UsageError if an argument is wrong or a limit is exceeded. */
@@ -240,7 +229,7 @@ export class Values {
   }
 
   /** The values of this node, and which peers have been sent them. */
-  get outgoing(): Pick<OwnValues, 'list' | 'isShared' | 'isOwed'> {
+  get outgoing(): Pick<OwnValues, 'list' | 'isShared' | 'isOwed' | 'holdersOf'> {
     return this.#own
   }
 
@@ -418,10 +407,12 @@ export class Values {
 
   #send(uuid: Uuid): void {
     const isTracked = this.#own.hasPending(uuid, isOfProgram)
+    const isKept = isTracked && this.#own.hasPending(uuid, isKeptValue)
     for (const message of this.#own.take(uuid, this.#node.clock.now(), { withScopes: true })) {
       this.#channel.send(uuid, message)
     }
-    if (isTracked) this.#node.trackSend(uuid)
+    if (isTracked) this.#node.trackSend(uuid, 'value')
+    if (isKept) this.#node.trackSend(uuid, 'kept')
   }
 
   /**
@@ -452,4 +443,8 @@ export function encodeOwnValue(key: string, value: unknown, dates: Path[] | unde
     const rule = `the value of ${key} has to be a Uint8Array, or data that JSON can hold`
     throw new UsageError(`${rule}: ${(cause as Error | undefined)?.message}`, { cause })
   }
+}
+
+function isKeptValue(key: string, keepMs: number): boolean {
+  return keepMs > 0 && isOfProgram(key)
 }

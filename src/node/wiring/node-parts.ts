@@ -194,6 +194,7 @@ function createLog(
       file: identity,
       bootId: () => clock.bootId(),
       endpointOf: (other) => harmony.peer(other)?.endpoint,
+      recipientNameOf: (other) => harmony.lastDeliveries.recipientNameOf(other),
       addresses: (uuid) => harmony.addresses(uuid),
       status: () => {
         const { lost, dropped } = harmony.messages()

@@ -425,6 +425,19 @@ t.test('a peer cannot send the records of another node (log.md 6.3)', async (t) 
   t.has(world.collector.diagnostics(0).refused, { foreign: 3, malformed: 2 })
 })
 
+t.test('a stop awaits a collector that wants the last texts (harmony.md 6.14)', async (t) => {
+  const world = create()
+  world.deliver()
+  world.log(DEBUG, 'unwanted')
+  t.strictSame(world.courier.watchTexts()(), [])
+
+  world.log(INFO, 'wanted')
+  const awaited = world.courier.watchTexts()
+  t.strictSame(awaited(), [DESK])
+  world.deliver()
+  t.strictSame(awaited(), [])
+})
+
 t.test('only a short run with an unsaved error delays the next start (log.md 8.5)', async (t) => {
   const world = create()
   world.log(INFO, 'chatter')

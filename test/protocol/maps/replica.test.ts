@@ -20,6 +20,16 @@ function holderWithKey(network, name) {
 
 const confirmedBy = (node) => node.replica.holders().map(({ confirmed }) => confirmed)
 
+t.test('a replica is mirrored once a holder has reported the same entries', async (t) => {
+  const network = new Network()
+  const [writer] = network.addAll('a', 'b')
+  network.run(10_000)
+  writer.write('k', 1)
+  t.notOk(writer.replica.isMirrored)
+  network.run(100_000)
+  t.ok(writer.replica.isMirrored)
+})
+
 t.test(
   'a write costs a PUSH to each peer, and rounds that become rare (maps.md 4.2, 4.4)',
   async (t) => {

@@ -420,6 +420,121 @@ t.test(
   },
 )
 
+t.test('the command STOPPING counts as the announcement (zmtp.md 11.1)', async (t) => {
+  const machine = new Machine()
+  const { harmony } = machine
+  machine.enterLyre(1, { groups: ['A'] })
+  machine.enter(2)
+  harmony.lastDeliveries.announceStop()
+  t.strictSame(machine.lines(), ['stopping -1'], 'only Lyre peers get it')
+
+  harmony.handleStopping(-1, machine.now)
+  t.equal(machine.shout('A', 'late'), 0)
+})
+
+t.test('a resumed session carries the announcements of both sides (zmtp.md 11.2)', async (t) => {
+  const machine = new Machine()
+  machine.enterLyre(1, { groups: ['A'] })
+  machine.join(STOPPING_GROUP)
+  t.has(machine.harmony.sessionWith(uuidOf(1)), { isStopping: true })
+
+  const session = { continues: true, told: 1, read: 1, isStopping: true }
+  t.ok(machine.up(-2, uuidOf(1), { address: '10.0.0.1', session }).includes('stopping -2'))
+  t.equal(machine.shout('A', 'late'), 0)
+})
+
+t.test('a peer that stops keeps its groups until its exit (harmony.md 6.12)', async (t) => {
+  const machine = new Machine()
+  machine.enterLyre(1, { groups: ['A'] })
+  machine.say(-1, { type: 'join', group: STOPPING_GROUP, status: 1 })
+  t.strictSame(machine.say(-1, { type: 'leave', group: 'A', status: 2 }), [])
+  t.strictSame(machine.harmony.peer(uuidOf(1))?.groups, ['A'])
+})
+
+t.test('a goodbye says how many messages the program has not got (harmony.md 6.13)', async (t) => {
+  const countOf = (count) => new Writer().u64(count).finish()
+  const stopping = new Machine()
+  stopping.enterLyre(1)
+  stopping.join(STOPPING_GROUP)
+  stopping.say(-1, { type: 'shout', group: 'LEFT', content: content('late') })
+  stopping.harmony.lastDeliveries.countUnhandled(uuidOf(1))
+  stopping.harmony.stop()
+  const told = stopping.effects().find(({ command }) => command?.group === READ_GROUP)
+  t.strictSame(told.command.content[1], countOf(2))
+
+  const sender = new Machine()
+  sender.enterLyre(1)
+  for (const text of ['a', 'b', 'c'])
+    sender.harmony.whisper(uuidOf(1), content(text), sender.now, undefined, true)
+  sender.settle()
+  const counts = [sender.harmony.mailbox(1).writtenCount, 2].map(countOf)
+  sender.say(-1, { type: 'shout', group: READ_GROUP, content: counts })
+  t.match(sender.say(-1, GOODBYE), ['exit p1 goodbye lost 2'])
+  t.has(sender.diagnostics().messages, { confirmed: 1, lost: 2 })
+})
+
+/** Three Lyre peers and a visitor have been sent data that needs one holder. */
+function watchHolders() {
+  const machine = new Machine()
+  const { harmony } = machine
+  for (const peer of [1, 2, 3]) machine.enterLyre(peer)
+  machine.enterLyre(4, { headers: { [BROWSER_HEADER]: '1' } })
+  const uuids = [1, 2, 3, 4].map(uuidOf)
+  for (const uuid of uuids) {
+    harmony.whisper(uuid, content('kept'), machine.now)
+    harmony.lastDeliveries.trackLastSend(uuid, 'kept')
+  }
+  machine.settle()
+  const goalOf = (uuid) => harmony.lastDeliveries.keptPositionOf(uuid)
+  const confirm = (peer) => harmony.mailbox(peer).confirm(harmony.mailbox(peer).mark())
+  return { machine, confirm, watch: harmony.lastDeliveries.watchFirst(uuids, goalOf) }
+}
+
+t.test('the first holder that stays ends the wait for data (harmony.md 6.14)', async (t) => {
+  const { machine, confirm, watch } = watchHolders()
+  confirm(4)
+  t.strictSame(watch.awaited(), ['p1', 'p2', 'p3'], 'a tab is no holder')
+  machine.say(-1, { type: 'join', group: STOPPING_GROUP, status: 1 })
+  confirm(1)
+  t.strictSame(watch.awaited(), ['p2', 'p3'], 'nor is a node that stops')
+  confirm(2)
+  t.strictSame([watch.awaited(), watch.vanished()], [[], []])
+})
+
+t.test('holders that vanish without a confirmation are named (harmony.md 6.14)', async (t) => {
+  const { machine, watch } = watchHolders()
+  watch.awaited()
+  for (let second = 1; second <= 31; second++) machine.at(second * 1_000)
+  t.strictSame([watch.awaited(), watch.vanished()], [[], ['p1', 'p2', 'p3']])
+})
+
+t.test('after a block, each peer has to answer, or enter again (harmony.md 4.18)', async (t) => {
+  const machine = new Machine()
+  for (const peer of [1, 2, 3]) machine.enter(peer)
+  const awaited = machine.harmony.lastDeliveries.checkSessions()
+  t.strictSame(machine.settle(), ['send 1 ping 2', 'send 2 ping 2', 'send 3 ping 2'])
+
+  machine.say(-1, PING_OK)
+  machine.say(-2, GOODBYE)
+  machine.say(-3, helloOf(3), 1)
+  t.strictSame(awaited(), ['p3'])
+  machine.at(50)
+  machine.up(4, uuidOf(3))
+  t.strictSame(awaited(), [])
+})
+
+t.test('the exits of our stop count the messages that can no longer leave', async (t) => {
+  const machine = new Machine()
+  for (const peer of [1, 2]) {
+    machine.enterLyre(peer)
+    machine.harmony.whisper(uuidOf(peer), content('last'), machine.now, undefined, true)
+  }
+  machine.settle()
+  machine.lost(2)
+  machine.harmony.stop()
+  t.strictSame(machine.events(), ['exit p1 stop', 'exit p2 stop lost 1'])
+})
+
 t.test('a stop traces a loss only if a message of the program is among it', async (t) => {
   const machine = new Machine()
   const { harmony } = machine

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { fromHex, toHex } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import { idleGroupOf, MEMBERS_GROUP } from '../../../protocol/channels/channels.ts'
+import { idleGroupOf, MEMBERS_GROUP, STARTING_GROUP } from '../../../protocol/channels/channels.ts'
 import { decodeMembers, encodeMembers } from '../../../protocol/peers/members.ts'
 import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
 import { wholeList } from '../../support/list-patterns.ts'
@@ -292,6 +292,14 @@ t.test('a witness whose peers have just changed is not settled (members.md 2.2)'
   t.ok(node.ask().isSettled)
   node.pass(5_000)
   t.notOk(node.ask().isSettled, 'one is evasive')
+})
+
+t.test('a peer that has finished its search unsettles no witness (members.md 2.2)', async (t) => {
+  const node = new Node(1)
+  node.enterLyre(2, { groups: [STARTING_GROUP] })
+  t.notOk(node.ask().isSettled)
+  node.say(-2, { type: 'leave', group: STARTING_GROUP, status: 1 })
+  t.ok(node.ask().isSettled)
 })
 
 t.test('a witness misses a machine until it is back, or for a day (members.md 2.3)', async (t) => {
@@ -614,6 +622,23 @@ t.test('a guest is awaited briefly, and an onlooker is not named (members.md 5.8
     t.strictSame(node.pass(200), { isComplete: false, missing: ['p2'], isFinal: true })
   }
 })
+
+for (const [name, standing, isRefused, waitMs] of [
+  ['a member extends a search', 'member', false, 6_000],
+  ['a node that the witness cannot reach extends no search', 'unreachable', false, 2_000],
+  ['a member whose port refuses extends no search', 'member', true, 2_000],
+]) {
+  t.test(`${name} (members.md 5.9)`, async (t) => {
+    const node = new Node(1)
+    const beganAt = node.now
+    node.begin({ timeoutMs: 2_000, extendedMs: 6_000 })
+    node.list(1, [member(2, standing)])
+    if (isRefused) node.link(2, { type: 'lost', reason: 'refused', nobodyListens: true })
+    node.answer(1)
+    while (!node.state.isFinal) node.pass(100)
+    t.equal(Math.max(2_000, node.now - beganAt), waitMs)
+  })
+}
 
 t.test('a later wait listens only if more members may turn up (members.md 6.1)', async (t) => {
   const listensAfter = (act, group = '') => {

@@ -8,7 +8,7 @@ import {
   AcceptingMechanism,
   DiallingMechanism,
   type KnownSession,
-  stallReportOf,
+  notesOf,
   TOKEN_BYTES,
 } from '../../../protocol/zmtp/session-mechanism.ts'
 import { encodeIdentity } from '../../../protocol/zre/zre.ts'
@@ -149,20 +149,23 @@ t.test(
   },
 )
 
-t.test('each side can say that its messages are stalled (zmtp.md 10.2)', async (t) => {
+t.test('each side can say that it is stalled, or stops (zmtp.md 10.2 and 11.2)', async (t) => {
   const session = { token: 't'.repeat(TOKEN_BYTES), received: 1 }
   const stalls = [
     { count: 7, cause: 'stalls' },
     { count: 2 ** 40, cause: 'breaks' },
   ] as const
   const bob = new DiallingMechanism(options(BOB), { ...session, stall: stalls[0] })
-  const alice = accepting({ ...session, stall: stalls[1] })
+  const alice = accepting({ ...session, stall: stalls[1], isStopping: true })
   for (const [from, to] of [
     [bob, alice],
     [alice, bob],
     [bob, alice],
   ])
     pass(from, to)
-  t.strictSame([alice.peer, bob.peer].map(stallReportOf), stalls)
-  t.equal(stallReportOf(new Map([['x-lyre-status', new Uint8Array(9).fill(2)]])), undefined)
+  t.strictSame([alice.peer, bob.peer].map(notesOf), [
+    { stall: stalls[0], isStopping: false },
+    { stall: stalls[1], isStopping: true },
+  ])
+  t.equal(notesOf(new Map([['x-lyre-status', new Uint8Array(9).fill(2)]])).stall, undefined)
 })

@@ -540,6 +540,16 @@ t.test('progress is reported by a PONG without a context (zmtp.md 8.7)', async (
   t.strictSame(outputOf(connection), vector('pong-empty-context'))
 })
 
+t.test('the command STOPPING has no data (zmtp.md 11.1)', async (t) => {
+  const sender = readyConnection()
+  const receiver = readyConnection()
+  sender.sendPeerCommand({ type: 'stopping' })
+  const octets = outputOf(sender)
+  t.equal(toHex(octets), '04090853544f5050494e47')
+  receiver.handleBytes(octets, 0)
+  t.strictSame(eventsOf(receiver), [{ type: 'stopping' }])
+})
+
 t.test('calls and rolls arrive as they were sent (zmtp.md 9.1)', async (t) => {
   const call = { type: 'heartbeat-list-request', digest: 0xfffefdfc } as const
   const rollOf = (length: number) =>
@@ -551,14 +561,14 @@ t.test('calls and rolls arrive as they were sent (zmtp.md 9.1)', async (t) => {
     }) as const
   const sender = readyConnection()
   const receiver = readyConnection()
-  sender.sendHeartbeatCommand(call)
-  sender.sendHeartbeatCommand(rollOf(1))
+  sender.sendPeerCommand(call)
+  sender.sendPeerCommand(rollOf(1))
   const octets = outputOf(sender)
   t.equal(
     toHex(octets),
     '040d08524f4c4c43414c4cfffefdfc' + '041104524f4c4c0000000700000bb800000001',
   )
-  sender.sendHeartbeatCommand(rollOf(HEARTBEAT_IDS_MAX))
+  sender.sendPeerCommand(rollOf(HEARTBEAT_IDS_MAX))
   receiver.handleBytes(concat(octets, outputOf(sender)), 0)
   t.strictSame(eventsOf(receiver), [call, rollOf(1), rollOf(HEARTBEAT_IDS_MAX)])
 })

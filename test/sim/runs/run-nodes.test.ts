@@ -9,7 +9,7 @@ t.test('a node is not paused at the instant at which it is woken', async (t) => 
   const nodes = new RunNodes(simulation, { count: 1, options: () => ({}), prepare() {} })
   const [slot] = nodes.slots
   nodes.start(slot, { asNew: false })
-  await simulation.run(100)
+  await simulation.run(2_100)
   t.equal(nodes.sleep(slot), true)
 
   nodes.wake(slot)

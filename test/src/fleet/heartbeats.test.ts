@@ -1,6 +1,7 @@
 /** The heartbeat of a node, as the updater reads it. */
 
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import os from 'node:os'
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { recordFirstCommand } from '../../../src/fleet/systemd/first-command.ts'
@@ -31,6 +32,30 @@ t.test('a node has a heartbeat while it waits for its interface', NEEDS_PROC, as
 
   await simulation.runUntil(lyre.stop())
   t.same(read(), { nodes: [], hasEndedNode: true })
+})
+
+t.test('the time of a program counts from the end of its search', NEEDS_PROC, async (t) => {
+  const folder = newFolder(t)
+  let beat = () => {}
+  const timers = {
+    schedule: (_ms, callback) => {
+      beat = callback
+      return () => {}
+    },
+  }
+  let isSearching = true
+  t.teardown(startHeartbeat(folder, 'A', 'pump', timers, () => isSearching))
+  const uptime = t.capture(os, 'uptime', () => 1_000 + uptime.calls.length)
+  const startedAt = () => {
+    beat()
+    return JSON.parse(readFileSync(`${folder}/A.heartbeat`, 'utf8')).startedAt
+  }
+
+  const duringSearch = startedAt()
+  isSearching = false
+  const afterSearch = startedAt()
+  t.ok(afterSearch > duringSearch)
+  t.equal(startedAt(), afterSearch)
 })
 
 t.test("the node of a pipe counts from its program's first command", NEEDS_PROC, async (t) => {

@@ -166,7 +166,7 @@ t.test('an object in a shout points to typedGroup()', async (t) => {
   t.throws(() => nodes[0].shout('orders', 7), /or an array of these$/)
 })
 
-t.test('a star stands for any text in each pattern, and those of MQTT get a warning', async (t) => {
+t.test('a star stands for any text in each pattern, and those of MQTT are noticed', async (t) => {
   const { simulation, nodes, until } = await house(t, 'ada')
   const reader = simulation.createLyre({ want: 'room/*/temp', state: '/state' })
   const warnings = []
@@ -189,13 +189,10 @@ t.test('a star stands for any text in each pattern, and those of MQTT get a warn
   t.throws(() => typed.set('hall/temp', 1), UsageError)
   t.doesNotThrow(() => typed.set('room/2/temp', 1), 'the longest pattern counts')
 
-  reader.want('a/#')
+  t.throws(() => reader.want('a/#'), /pattern a\/#: use a\/\*$/)
   map.entries('+/b')
   await simulation.run(1)
-  t.match(
-    warnings,
-    wholeList([/pattern a\/#; did you mean a\/\*\?/, /pattern \+\/b; did you mean \*\/b\?/]),
-  )
+  t.match(warnings, wholeList([/pattern \+\/b; did you mean \*\/b\?/]))
 })
 
 t.test('a name stands for its node, unless no node or several have it', async (t) => {

@@ -38,7 +38,10 @@ t.test('a closed scope leaves no handler, timer, channel or metric in its node',
   scope.close()
   timer.within(10)
   await simulation.run(100)
-  t.same([lyre.metrics().lyre_leading.samples, lyre.diagnostics().groups], [[], []])
+  t.same(
+    [lyre.metrics().lyre_leading.samples, lyre.diagnostics().groups],
+    [[], ['~lyre/lyre/values']],
+  )
   await simulation.runUntil(lyre.stop())
   t.same([story, LibraryListeners.of(lyre)?.count], [[], 0])
 })

@@ -116,7 +116,7 @@ t.test('a HELLO limits our groups, and leaving one makes room', async (t) => {
   const long = (index: number) => `${index} `.padEnd(255, '-')
   const joinAll = () => {
     for (let index = 0; index < 127; index++) alice.join(long(index))
-    throwsUsage(t, () => alice.join('one more'), /^this node is in 127 groups/)
+    throwsUsage(t, () => alice.join('one more'), /^this node is in 128 groups/)
   }
   joinAll()
   t.equal(alice.leave('one more'), false)
@@ -128,6 +128,7 @@ t.test('invalid peers and groups are errors, unknown ones get 0 messages', async
   const { world, alice, bob } = await pair()
   bob.join('CHAT')
   await world.settle()
+  const { sent } = alice.diagnostics().messages
   for (const peer of [null, {}, { uuid: 7 }, { uuid: 'bob' }, 7, bob.uuid.slice(1)]) {
     throwsUsage(t, () => alice.whisper(peer as string, 'x'), NO_PEER)
   }
@@ -139,7 +140,11 @@ t.test('invalid peers and groups are errors, unknown ones get 0 messages', async
   t.strictSame([alice.whisper(NOBODY, 'x'), alice.shout('NOBODY', 'x')], [0, 0])
   t.equal(alice.whisper({ ...(bob.peers()[0] as Peer), uuid: bob.uuid }, 'x'), 1)
   t.equal(alice.shout('CHAT', 'x'), 1)
-  t.match(alice.diagnostics().messages, { sent: 2 }, 'and nothing was sent but what was right')
+  t.match(
+    alice.diagnostics().messages,
+    { sent: sent + 2 },
+    'and nothing was sent but what was right',
+  )
 })
 
 t.test('a group name that is no UTF-8 cannot be used for a shout', async (t) => {
@@ -232,6 +237,7 @@ t.test('errors in handlers are reported, and the node continues', async (t) => {
   const messages = world.surfaced.map((error) => (error as Error).message)
   t.strictSame(messages.filter((message) => message === 'of a handler').length, 2)
   t.ok(messages.includes('of a trace'))
+  t.match(await stream.next(), { value: { type: 'enter' } })
   t.match(await stream.next(), { value: { type: 'whisper' } })
   t.equal(bob.peers().length, 1)
 })
@@ -302,6 +308,7 @@ t.test('messages to a node that stops are reported as lost', async (t) => {
   if (dialled !== undefined) dialled.stall()
   const exits: unknown[] = []
   for (const lyre of [alice, bob]) lyre.on('exit', ({ cause, lost }) => exits.push([cause, lost]))
+  const { sent } = bob.diagnostics().messages
   const stopping = alice.stop()
   t.equal(bob.whisper(alice.uuid, 'hello?'), 1)
   await world.advance(1_000)
@@ -314,7 +321,7 @@ t.test('messages to a node that stops are reported as lost', async (t) => {
       [/./, 1],
     ]),
   )
-  t.match(bob.diagnostics().messages, { sent: 1, confirmed: 0, lost: 1 })
+  t.match(bob.diagnostics().messages, { sent: sent + 1, confirmed: sent, lost: 1 })
 })
 
 t.test('a stopped node leaves no timers and no peers', async (t) => {

@@ -86,6 +86,18 @@ t.test('with handleSignals: false, the node runs until the program stops it', as
   t.same((await playFile(writeProject(t, main), { more })).output, ['saved', 'stops'])
 })
 
+t.test('a program that has handled a signal ends once it has nothing left', async (t) => {
+  const more = (_, { copies }) => setTimeout(() => copies[0].kill(), 1_000)
+  const outputOf = async (cleanup) => {
+    const main = `${START}; const lyre = await startLyre({ searchMs: 0, handleSignals: false })
+      const timer = ${IDLE}; console.log('starts')
+      process.once('SIGTERM', async () => { await lyre.stop(); ${cleanup} })`
+    return (await playFile(writeProject(t, main), { more })).output
+  }
+  t.same(await outputOf('clearInterval(timer)'), ['starts', 'starts'])
+  t.same(await outputOf(''), ['starts'])
+})
+
 t.test('Lyre says when it ends a process that has its own handler of the signal', async (t) => {
   const printedAfter = async (
     signal,
@@ -101,27 +113,18 @@ t.test('Lyre says when it ends a process that has its own handler of the signal'
         setTimeout(() => copies[0].kill(signal), 1_000)
       },
       [],
-      { watch: { output: ({ text }) => lines.push(text) }, calmMs: 13_000 },
+      { watch: { output: ({ text }) => lines.push(text) }, calmMs: 19_000 },
     )
-    return lines
+    return lines.filter((line) => !line.includes('no peers'))
   }
-  t.match(
-    await printedAfter('SIGTERM'),
-    wholeList([/ends the process after SIGTERM.*handleSignals: false/]),
-  )
+  t.match(await printedAfter('SIGTERM'), wholeList([/after SIGTERM.*handleSignals: false/]))
   t.same(await printedAfter('SIGINT'), [])
-  t.match(
-    await printedAfter('SIGHUP', "process.on('SIGHUP', () => {})"),
-    wholeList([/after SIGHUP/]),
-  )
+  t.same(await printedAfter('SIGHUP', "process.on('SIGHUP', () => {})"), [])
 
-  const handling = (work) =>
-    `process.on('SIGTERM', () => setTimeout(() => { ${work}; process.exit() }, 1_500))`
-  t.match(
-    await printedAfter('SIGTERM', handling("lyre.set('pump', 'off')")),
-    wholeList([/after SIGTERM/]),
-  )
-  t.same(await printedAfter('SIGTERM', handling('')), [], 'its handler has finished')
+  const handling = (ms) =>
+    `process.on('SIGTERM', () => setTimeout(() => { lyre.set('pump', 'off'); process.exit() }, ${ms}))`
+  t.match(await printedAfter('SIGTERM', handling(8_000)), wholeList([/after SIGTERM/]))
+  t.same(await printedAfter('SIGTERM', handling(4_000)), [], 'its handler has finished in time')
   t.same(
     await printedAfter('SIGTERM', 'await startLyre({ searchMs: 0 }); setInterval(() => {}, 500)'),
     [],

@@ -171,16 +171,18 @@ t.test('stop() lets a running handler finish, or warns that its entry comes agai
   t.same((await poll(farm, {}, 'valve')).values, [60_000])
 })
 
-t.test('a handler that stops its node does not wait for itself', async (t) => {
+t.test('the entry of a handler that awaits stop() counts, and does not come again', async (t) => {
   const farm = new Farm()
-  const node = await farm.open('solo')
-  await node.append(1)
-  await t.resolves(
-    farm.until(
-      node.feed.read(() => node.lyre.stop()),
-      2_000,
-    ),
-  )
+  const office = await farm.open('office')
+  await office.appendEach(['restart', 'play'])
+  const kiosk = await farm.open('kiosk')
+  const reading = kiosk.feed.read(() => kiosk.lyre.stop())
+  await farm.until(reading, 5_000)
+  await farm.run(1_000)
+
+  const again = await farm.reader('kiosk')
+  await again.has(1)
+  t.same([again.values, kiosk.codes()], [['play'], []])
 })
 
 t.test('an old card with the name of a reader does not hold up an expired order', async (t) => {

@@ -7,10 +7,10 @@ import { fence, openFence, whileLeader } from '../../../../src/libraries/leaders
 import { wholeList } from '../../../support/list-patterns.ts'
 
 /** A receiver, and a single voter that wins a new term with each call of `elect`. */
-async function createPlant() {
+async function createPlant(options = {}) {
   const simulation = new Simulation({ seed: 1 })
   const [leader, pump] = ['a', 'pump'].map((name) =>
-    simulation.createLyre({ name, state: 'state' }),
+    simulation.createLyre({ name, state: 'state', ...options }),
   )
   await Promise.all([leader.start(), pump.start()])
   let resign = async () => {}
@@ -175,8 +175,8 @@ t.test('a fence does not wait without end for a disk that hangs', async (t) => {
   t.same(pump.problems(), [])
 })
 
-t.test('the first term passes although the network pauses', async (t) => {
-  const { simulation, leader, pump, elect } = await createPlant()
+t.test('the first term passes although the network pauses before its value comes', async (t) => {
+  const { simulation, leader, pump, elect } = await createPlant({ want: [] })
   const term = await elect()
   simulation.partition([[leader], [pump]])
   const passing = fence(pump, 'role', term)

@@ -51,7 +51,7 @@ async function whisperBursts(simulation, from, to) {
 for (const [name, eventsMax, handle, expected] of [
   ['is too slow', 2, (simulation) => simulation.sleep(1_000), ['events-missed']],
   ['hangs', 2, () => new Promise(() => {}), ['events-missed']],
-  ['is slow, but catches up', 5, (simulation) => simulation.sleep(1_000), []],
+  ['is slow, but catches up', 6, (simulation) => simulation.sleep(1_000), []],
   ['has ended', 5, () => 'break', []],
   ['was aborted', 5, (_, reading) => reading.abort(), []],
 ]) {
@@ -83,7 +83,7 @@ t.test('missed events are printed without a handler, and their count stays true'
     0: wholeList([/^lyre: a loop over events\(\).*eventBytesMax.*feed/]),
   })
   await events.next()
-  t.strictSame((await events.next()).value, { type: 'overrun', count: 9 })
+  t.strictSame((await events.next()).value, { type: 'overrun', count: 11 })
 })
 
 t.test('only a program itself is warned that a node emits no error', async (t) => {

@@ -44,9 +44,11 @@ t.test('a peer tells its status and each change, but only while it is asked', as
   const seen = []
   ada.on('whisper', () => seen.push('whisper')).on('value', () => seen.push('value'))
 
+  await simulation.run(1_000)
+  const atStart = whispers()
   bob.report('first', 'one')
   await simulation.run(5_000)
-  t.equal(whispers(), 0)
+  t.equal(whispers(), atStart)
 
   const watch = ada.watchStatus()
   t.has(watch.list(), wholeList([{ peer: { name: 'bob' }, state: 'pending' }]))

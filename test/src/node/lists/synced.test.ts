@@ -307,13 +307,13 @@ t.test(
       return warnings
     }
 
-    const once = async (lyre) => lyre.values('door')
-    const warning = /^values\(\) returned 0 items .* await findValues\(\)/
+    const once = async (lyre) => servers(lyre)
+    const warning = /^servers\(\) returned 0 items .* await findServers\(\)/
     t.match(await warningsOf(once), wholeList([warning]), 'after a few seconds')
     t.match(await warningsOf(once, { thenMs: 0 }), wholeList([warning]), 'at the stop')
     t.match(
-      await warningsOf(once, { ageMs: 0, thenMs: 0 }),
-      wholeList([warning]),
+      await warningsOf(async (lyre) => lyre.values('door'), { ageMs: 0, thenMs: 0 }),
+      wholeList([/^values\(\) returned 0 items .* await findValues\(\)/]),
       'right after the start',
     )
     t.match(

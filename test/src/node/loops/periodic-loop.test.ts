@@ -41,6 +41,21 @@ t.test('a loop outlives its errors, and warns of them once a minute', async (t) 
   t.equal(warnings.length, 2)
 })
 
+t.test('a failed round is a problem at once if the next one is far away', async (t) => {
+  for (const [ms, codes] of [
+    [1_000, []],
+    [30_000, ['round-failed']],
+  ]) {
+    const { simulation, lyre } = await startNode()
+    lyre.every(ms, () => Promise.reject(new Error('no such method')))
+    await simulation.run(100)
+    t.strictSame(
+      lyre.problems().map(({ code }) => code),
+      codes,
+    )
+  }
+})
+
 t.test('stop() aborts the signal of a round, waits for it, and ends the loop', async (t) => {
   const { simulation, lyre, warnings } = await startNode()
   const story = []

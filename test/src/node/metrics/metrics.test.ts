@@ -57,6 +57,7 @@ for (const fidelity of ['wire', 'message'] as const) {
   t.test(`messages are counted by command and direction, at fidelity ${fidelity}`, async (t) => {
     const { simulation, ada, bob } = await pair(t, { fidelity })
     const before = ada.metrics()
+    const receivedBefore = bob.metrics()
     t.equal(value(before.lyre_peers, { state: 'entered' }), 1)
     t.equal(value(before.lyre_enters_total), 1)
     t.equal(value(before.lyre_epochs_total, { direction: 'out' }), 1)
@@ -67,21 +68,23 @@ for (const fidelity of ['wire', 'message'] as const) {
 
     const sent = ada.metrics()
     const received = bob.metrics()
-    for (const [metrics, direction] of [
-      [sent, 'out'],
-      [received, 'in'],
+    // The nodes have exchanged their values before.
+    const growth = (from, to, name, labels?) =>
+      value(to[name], labels) - (value(from[name], labels) ?? 0)
+    for (const [from, to, direction] of [
+      [before, sent, 'out'],
+      [receivedBefore, received, 'in'],
     ] as const) {
-      const of = { direction, command: 'whisper' }
-      t.equal(value(metrics.lyre_messages_total, of), 10)
-      t.equal(value(metrics.lyre_messages_total, { direction, command: 'shout' }), 1)
+      const [whisper, shout] = ['whisper', 'shout'].map((command) => ({ direction, command }))
+      t.equal(growth(from, to, 'lyre_messages_total', whisper), 10)
+      t.equal(growth(from, to, 'lyre_messages_total', shout), 1)
       if (fidelity === 'message') continue
       // The header has 6 bytes and the content 5; a SHOUT also has its group.
-      t.equal(value(metrics.lyre_message_bytes_total, of), 110)
-      t.equal(value(metrics.lyre_message_bytes_total, { direction, command: 'shout' }), 14)
+      t.equal(growth(from, to, 'lyre_message_bytes_total', whisper), 110)
+      t.equal(growth(from, to, 'lyre_message_bytes_total', shout), 14)
     }
-
-    t.equal(value(sent.lyre_contents_sent_total), 11)
-    t.equal(value(sent.lyre_contents_total, { outcome: 'confirmed' }), 11)
+    t.equal(growth(before, sent, 'lyre_contents_sent_total'), 11)
+    t.equal(growth(before, sent, 'lyre_contents_total', { outcome: 'confirmed' }), 11)
     t.equal(value(sent.lyre_queue_messages), 0)
     t.equal(value(sent.lyre_links_total, { direction: 'out', outcome: 'up' }), 1)
     t.ok((value(sent.lyre_dials_total) ?? 0) >= 1)

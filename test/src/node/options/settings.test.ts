@@ -45,6 +45,7 @@ t.test('each option has its documented default', async (t) => {
     expiredTimeoutMs: 30_000,
     lonelyAfterMs: 10_000,
     searchMs: 2_000,
+    searchMsMax: 10_000,
     isInternal: false,
     zeroCopy: false,
     copy: false,
@@ -193,7 +194,7 @@ t.test('undefined is the default of every option and limit', async (t) => {
   const { limits, ...options } = resolveOptions({})
   const unset = (names: object) =>
     Object.fromEntries(Object.keys(names).map((name) => [name, undefined]))
-  const { interfaces: _1, mailboxPorts: _2, ...settings } = options
+  const { interfaces: _1, mailboxPorts: _2, searchMsMax: _3, ...settings } = options
   const given = { ...unset(settings), interface: undefined, mailboxPort: undefined }
   t.strictSame(resolveOptions({ ...given, limits: unset(limits) }), { limits, ...options })
   t.strictSame(resolveOptions({ log: { level: undefined, publish: undefined } }).log, options.log)

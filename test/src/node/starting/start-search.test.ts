@@ -9,7 +9,7 @@ async function street(t, options = {}) {
   const { simulation, nodes } = await startNodes(t, ...members)
   for (const node of nodes) node.set('name', node.name)
   await simulation.run(10_000)
-  const lyre = simulation.createLyre({ name: 'new', searchMs: 2_000, ...options })
+  const lyre = simulation.createSearchingLyre({ name: 'new', ...options })
   return { simulation, nodes, lyre }
 }
 
@@ -24,6 +24,54 @@ t.test('the first values() is complete, also without want', async (t) => {
   const values = await simulation.runUntil(lyre.start().then(() => lyre.values()))
   t.strictSame(values.map(({ value }) => value).sort(), ['a', 'b', 'c'])
 })
+
+t.test('the first values() is complete at any later time', async (t) => {
+  const { simulation, lyre } = await street(t)
+  await simulation.runUntil(lyre.start())
+  await simulation.run(60_000)
+  t.equal(lyre.values().length, 3)
+})
+
+for (const [options, awayMs, count, endMs] of [
+  [{}, 3_000, 3, 10_000],
+  [{}, 20_000, 2, 10_100],
+  [{ searchMs: 2_000 }, 3_000, 2, 2_100],
+]) {
+  const name = `with ${JSON.stringify(options)}, a member that is away for ${awayMs} ms`
+  t.test(`${name} is ${count === 3 ? 'awaited' : 'left out'}`, async (t) => {
+    const { simulation, nodes, lyre } = await street(t, options)
+    const beganAt = simulation.now
+    simulation.partition([[nodes[0]], [nodes[1], nodes[2], lyre]])
+    simulation.schedule(awayMs, () => simulation.heal())
+    t.equal(await simulation.runUntil(lyre.start().then(() => lyre.shout('DOOR', 'ring'))), count)
+    t.ok(simulation.now - beganAt < endMs)
+  })
+}
+
+t.test('five nodes that start in turn need under 3 s', async (t) => {
+  const { simulation } = await startNodes(t)
+  for (let index = 0; index < 5; index++) {
+    const lyre = simulation.createSearchingLyre({})
+    await simulation.runUntil(lyre.start())
+    t.equal(lyre.peers().length, index)
+  }
+  t.ok(simulation.now < 3_000)
+})
+
+for (const [name, state] of [
+  ['TimeoutError', 'started'],
+  ['AbortError', 'stopped'],
+]) {
+  t.test(`a ${name} during the search leaves the node ${state}`, async (t) => {
+    const { simulation } = await startNodes(t)
+    const lyre = simulation.createSearchingLyre({})
+    const ending = new AbortController()
+    simulation.schedule(500, () => ending.abort(new DOMException('enough', name)))
+    const start = lyre.start({ signal: ending.signal }).catch((error) => error.name)
+    t.equal(await simulation.runUntil(start), state === 'started' ? undefined : name)
+    t.strictSame([lyre.state, simulation.now < 1_000], [state, true])
+  })
+}
 
 t.test('listeners that are added after the start miss no event', async (t) => {
   const { simulation, nodes, lyre } = await street(t)
@@ -41,7 +89,10 @@ t.test('listeners that are added after the start miss no event', async (t) => {
 t.test('other programs see the newcomer with the groups that it joins first', async (t) => {
   const { simulation, nodes, lyre } = await street(t)
   const seen = []
-  nodes[0].on('enter', ({ peer }) => seen.push(nodes[0].peer(peer.uuid).groups))
+  nodes[0].on(
+    'enter',
+    ({ peer }) => peer.uuid === lyre.uuid && seen.push(nodes[0].peer(peer.uuid).groups),
+  )
   void lyre.start().then(() => lyre.join('LAMPS'))
   await simulation.run(5_000)
   t.strictSame(seen, [['LAMPS']])

@@ -8,7 +8,7 @@ import { shareYjs } from '../../../../src/libraries/documents/yjs.ts'
 import { openFeed } from '../../../../src/libraries/feeds/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
 import { all, defineService, serve, use } from '../../../../src/libraries/services/index.ts'
-import { INTERNALS, noteSignal } from '../../../../src/node/node-internals.ts'
+import { INTERNALS, SIGNAL_STEPS } from '../../../../src/node/node-internals.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 const lamp = defineService('lamp')
@@ -111,7 +111,7 @@ async function begin(t, take = () => {}, level = 'info', searchMs = 0) {
     return simulation.now - beganAt
   }
   function stopBySignal() {
-    noteSignal(lyre)
+    SIGNAL_STEPS.noteSignal(lyre)
     return stop()
   }
   function exit(code, error) {

@@ -35,7 +35,7 @@ for (const fidelity of FIDELITIES) {
       const greeting = told.splice(0)
       t.ok(greeting.every(({ node, peer }) => node === ada.uuid && peer === bob.uuid))
       const words = greeting.map(tell)
-      for (const word of ['link dial', 'link up', 'out hello 1', 'in hello 1', 'confirmed 1']) {
+      for (const word of ['link dial', 'link up', 'out hello 1', 'in hello 1', 'confirmed 3']) {
         t.ok(words.includes(word), word)
       }
 
@@ -45,13 +45,13 @@ for (const fidelity of FIDELITIES) {
       await simulation.run(1_000)
       const talk = told.splice(0)
       t.strictSame(talk.map(tell).sort(), [
-        'confirmed 2',
-        'in join 2',
-        'in whisper 3',
-        'out whisper 2',
+        'confirmed 4',
+        'in join 4',
+        'in whisper 5',
+        'out whisper 4',
       ])
 
-      const out = talk.find((event) => tell(event) === 'out whisper 2')
+      const out = talk.find((event) => tell(event) === 'out whisper 4')
       t.match(out, { type: 'message', message: { type: 'whisper' }, connection: 1 })
       if (out?.type === 'message' && out.message.type === 'whisper') {
         t.strictSame(Object.keys(out.message).sort(), ['content', 'sequence', 'type'])
@@ -65,7 +65,7 @@ for (const fidelity of FIDELITIES) {
       t.strictSame(times, [...times].sort())
 
       await Promise.all([ada.stop(), simulation.run(3_000)])
-      const goodbye = told.find((event) => tell(event) === 'out goodbye 4')
+      const goodbye = told.find((event) => tell(event) === 'out goodbye 6')
       t.equal(goodbye?.peer, bob.uuid, 'it is known who is told goodbye')
     },
   )
@@ -77,7 +77,7 @@ t.test('a lost connection is reported, unconfirmed messages are not', async (t) 
   told.length = 0
   ada.whisper(bob.uuid, 'hello?')
   await simulation.run(40_000)
-  t.match(told.map(tell)[0], 'out whisper 2')
+  t.match(told.map(tell)[0], 'out whisper 4')
   t.notOk(told.some(({ type }) => type === 'confirmed'))
   const ends = told.filter((event) => event.type === 'link' && event.reason !== null)
   t.ok(ends.length > 0)

@@ -120,11 +120,12 @@ t.test('a node that was not awaited is named as the mistake', async (t) => {
 
 t.test('the sender refuses a value that its receivers would ignore', async (t) => {
   const { till, shout } = await start(t)
+  const { sent } = till.diagnostics().messages
   const anything = typedGroup(till, 'orders', z.unknown())
   t.throws(() => shout({ id: '1' }), /not sent, because the value of orders is invalid/)
   for (const value of [() => {}, [Symbol()], { cache: new WeakMap() }])
     t.throws(() => anything.shout(value), UsageError)
-  t.equal(till.diagnostics().messages.sent, 0)
+  t.equal(till.diagnostics().messages.sent, sent)
 })
 
 t.test('the policy of the group applies', async (t) => {

@@ -58,7 +58,6 @@ t.test('subscriptions add up, and a key is wanted until the last one is withdraw
   const messages = tap(bob)
   await simulation.run(2_000)
 
-  // The owner takes part only after it has met the reader.
   for (const key of ['door', 'room/1', 'room/2', 'light']) ada.set(key, 0)
   await simulation.run(500)
   t.strictSame(heard.splice(0), ['door undefined -> 0'])
@@ -78,7 +77,11 @@ t.test('subscriptions add up, and a key is wanted until the last one is withdraw
   t.strictSame(heard.splice(0), ['room/1 0 -> undefined', 'room/2 0 -> undefined'])
   for (const value of [1, 2, 3]) ada.set('room/1', value)
   await simulation.run(500)
-  t.strictSame(messages, [['door'], ['room/1', 'room/2'], ['room/1']], 'the last one takes it back')
+  t.strictSame(
+    messages,
+    [[], ['door'], ['room/1', 'room/2'], ['room/1']],
+    'the last one takes it back',
+  )
 
   bob.want('room/*')
   await simulation.run(500)
@@ -178,4 +181,19 @@ t.test('a program that reads a key which its node does not want gets one warning
   t.strictSame(warnings, [
     "values('level') is always empty, because this node does not want that key: add it to the option want, or call want()",
   ])
+})
+
+t.test('a wildcard of MQTT or NATS is refused, with the pattern that was meant', async (t) => {
+  const { nodes } = await startNodes(t, {})
+  const [lyre] = nodes
+  for (const [pattern, meant] of [
+    ['air.>', 'air.*'],
+    ['air/#', 'air/*'],
+    ['+/level', '*/level'],
+  ]) {
+    const refusal = { name: 'UsageError', message: `use ${meant}` }
+    t.throws(() => lyre.want(pattern), refusal)
+    t.throws(() => lyre.values(pattern), refusal)
+  }
+  for (const key of ['c++', 'room#1', 'a>b']) t.doesNotThrow(() => lyre.want(key), key)
 })

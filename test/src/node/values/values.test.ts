@@ -60,13 +60,11 @@ t.test(
   },
 )
 
-t.test('a node hears nothing of values until it uses them, then all of them', async (t) => {
+t.test('the first values() is complete, however late it comes', async (t) => {
   const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
   const [ada, bob] = nodes as [Lyre, Lyre]
   ada.set('a', 1)
   await simulation.run(2_000)
-  t.strictSame(bob.values(), [])
-  await simulation.run(1_000)
   t.strictSame(known(bob), [['ada', 'a', 1]])
 })
 

@@ -1,0 +1,105 @@
+// A program that blocks for longer than the expired timeout is forgotten by its peers, while its
+// own node still lists them. Its next messages would go into dead connections, so they wait here
+// until the node has met those peers again.
+// Spec: harmony.md 4.18.
+
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { sizeOf } from '../../protocol/peers/delivery/mailbox-limiter.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
+import { type Frames, isObserver } from '../../protocol/zre/zre.ts'
+import type { Driver } from './driver.ts'
+import type { NodeContext } from './wiring/node-context.ts'
+
+/** What a small message takes in memory beside its content. */
+const MESSAGE_BYTES = 256
+
+interface HeldMessage {
+  /** @returns the number of its recipients. */
+  readonly send: () => number
+  /** The peers that the program was told of. */
+  readonly recipients: readonly Uuid[]
+}
+
+export class Reunion {
+  /** The peers from before the block. Undefined unless messages have to wait. */
+  peers: Peer[] | undefined
+  /** The names of the peers that the messages wait for. */
+  awaited: () => string[] = () => []
+  /** The memory of the waiting messages. */
+  bytes = 0
+  readonly #node: NodeContext
+  readonly #driver: Driver
+  #held: HeldMessage[] = []
+  #ending: AbortController | undefined
+
+  constructor(node: NodeContext, driver: Driver) {
+    this.#node = node
+    this.#driver = driver
+  }
+
+  /** The node has just noticed the block. The peer machine may be in the middle of an input. */
+  begin(): void {
+    const { harmony, host, lifecycle } = this.#node
+    if (this.peers !== undefined || !lifecycle.current.isOnline || harmony.peerCount() === 0) return
+    this.peers = harmony.peers()
+    this.awaited = () => this.peers?.map(({ name }) => name) ?? []
+
+    const ending = new AbortController()
+    this.#ending = ending
+    host.clock.defer(() => ending.signal.aborted || void this.#awaitPeers(ending.signal))
+  }
+
+  /** @returns the number of its recipients. */
+  hold(
+    uuid: Uuid | undefined,
+    group: string | undefined,
+    frames: Frames,
+    send: (frames: Frames) => number,
+  ): number {
+    const isRecipient = (peer: Peer): boolean =>
+      group === undefined ? peer.uuid === uuid : peer.groups.includes(group) && !isObserver(peer)
+    const present = this.#node.harmony.peers()
+    const known = [...(this.peers ?? []), ...present].filter(isRecipient)
+    const recipients = [...new Set(known.map((peer) => peer.uuid))]
+
+    const copy = frames.map((frame) => Uint8Array.from(frame))
+    this.#held.push({ send: () => send(copy), recipients })
+    this.bytes += MESSAGE_BYTES + sizeOf(frames)
+    if (this.bytes > this.#node.settings.limits.queueBytesMax / 2) this.end()
+    return recipients.length
+  }
+
+  /** Sends the waiting messages to the peers that are here now. */
+  end(): void {
+    if (this.peers === undefined) return
+    const held = this.#held
+    this.peers = undefined
+    this.bytes = 0
+    this.#held = []
+    this.#ending?.abort(END)
+
+    const isGone = (uuid: Uuid): boolean => this.#node.harmony.peer(uuid) === undefined
+    const shortCount = held.filter(
+      ({ send, recipients }) => send() < recipients.length || recipients.some(isGone),
+    ).length
+    this.#node.waiters.settle()
+    if (shortCount === 0) return
+    const messages = shortCount === 1 ? '1 message has' : `${shortCount} messages have`
+    const text = `${messages} missed a peer that has left while this program was blocked: use a feed for data that must arrive`
+    this.#node.usageWarnings.warn('work-unsent', text, {}, 'blocked')
+  }
+
+  async #awaitPeers(signal: AbortSignal): Promise<void> {
+    const { harmony, settings, waiters } = this.#node
+    const awaited = harmony.lastDeliveries.checkSessions()
+    this.awaited = awaited
+    this.#driver.run()
+
+    const limits = { signal, timeoutMs: 2 * settings.evasiveTimeoutMs }
+    const poll = (): true | undefined => awaited().length === 0 || undefined
+    await waiters.wait(limits, { poll, late: () => '' }).catch(() => {})
+    if (!signal.aborted) this.end()
+  }
+}
+
+const END = 'the messages wait no longer'

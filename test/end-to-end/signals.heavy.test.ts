@@ -1,0 +1,98 @@
+/** A signal leaves a program, and the packages that it uses, their own cleanup. */
+
+import { spawn } from 'node:child_process'
+import t from 'tap'
+import { createLyre, text } from '../../src/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
+import { Command } from '../support/command.ts'
+import { eventually } from '../support/heard.ts'
+import { freePort } from '../support/nodes.ts'
+import { NEEDS_SIGNALS } from '../support/platform.ts'
+
+/**
+ * Runs a program beside a pump, which notes all that it gets. The program sends itself a signal.
+ */
+async function runBesidePump(t, body, { signal = 'SIGTERM', stdio = 'pipe' } = {}) {
+  const network = { interface: '127.0.0.1', beaconPort: await freePort() }
+  const pump = createLyre(network)
+  t.teardown(() => pump.stop())
+  const got = []
+  serve(pump, defineService('pump'), { set: (state) => void got.push(state) })
+  pump.on('shout', ({ content }) => got.push(text(content))).join('PUMP')
+  pump.on('exit', ({ cause }) => got.push(cause))
+  await pump.start()
+
+  const source = `import { setTimeout as sleep } from 'node:timers/promises'
+    import { createLyre, startLyre } from 'lyre'
+    import { defineService, use } from 'lyre/services'
+    const network = ${JSON.stringify(network)}
+    const lyre = await startLyre(network)
+    await lyre.waitForPeers(1, { group: 'PUMP' })
+    const pump = use(lyre, defineService('pump'))
+    ${body}
+    process.kill(process.pid, '${signal}')`
+  const args = ['--input-type=module', '--eval', source]
+  const program = new Command(spawn(process.execPath, args, { env: { LYRE_OPEN: '1' }, stdio }))
+  t.teardown(() => program.process.kill('SIGKILL'))
+
+  const ended = async (exitCount = 1) => {
+    const code = await program.exited
+    const isExit = (word) => ['goodbye', 'closed', 'refused', 'expired'].includes(word)
+    await eventually('the exits', () => got.filter(isExit).length === exitCount)
+    return { code, got, errors: program.errors }
+  }
+  return { program, got, ended }
+}
+
+for (const [form, handler] of Object.entries({
+  'an async handler': `async () => { await sleep(1_500); await pump.set('slow'); lyre.shout('PUMP', 'off') }`,
+  'a handler with callbacks': `() => setTimeout(() => pump.set('slow').then(() => lyre.shout('PUMP', 'off')), 1_500)`,
+})) {
+  t.test(`${form} can use its node, and hooks have the last word`, NEEDS_SIGNALS, async (t) => {
+    const { ended } = await runBesidePump(
+      t,
+      `lyre.beforeStop(() => void lyre.shout('PUMP', 'hook')); process.once('SIGTERM', ${handler})`,
+    )
+    t.same(await ended(), { code: 'SIGTERM', got: ['slow', 'off', 'hook', 'goodbye'], errors: '' })
+  })
+}
+
+t.test('the event stop does not wait for the handler', NEEDS_SIGNALS, async (t) => {
+  const { ended } = await runBesidePump(
+    t,
+    `const stopped = new Promise((resolve) => lyre.on('stop', resolve))
+    process.on('SIGTERM', async () => { await stopped; await pump.set('off'); await lyre.stop() })`,
+  )
+  t.same((await ended()).got, ['off', 'goodbye'])
+})
+
+t.test('SIGHUP is left to a program that handles it', NEEDS_SIGNALS, async (t) => {
+  const { program } = await runBesidePump(
+    t,
+    `process.on('SIGHUP', () => setImmediate(() => console.log('reloaded', lyre.state)))`,
+    { signal: 'SIGHUP' },
+  )
+  t.equal(await program.next('reloaded'), 'reloaded started')
+})
+
+t.test('signal-exit cleans up, and other nodes say goodbye', NEEDS_SIGNALS, async (t) => {
+  const { ended } = await runBesidePump(
+    t,
+    `const { onExit } = await import('signal-exit')
+    onExit(() => void process.stderr.write('cleaned'))
+    const other = createLyre(network)
+    await other.start()
+    await other.waitForPeers(1, { group: 'PUMP' })
+    await other.synced()`,
+  )
+  t.same(await ended(2), { code: 'SIGTERM', got: ['goodbye', 'goodbye'], errors: 'cleaned' })
+})
+
+t.test('the channel of a process manager keeps no program alive', NEEDS_SIGNALS, async (t) => {
+  const { ended } = await runBesidePump(
+    t,
+    `process.on('message', () => {}).on('beforeExit', () => console.error('idle'))`,
+    { stdio: ['pipe', 'pipe', 'pipe', 'ipc'] },
+  )
+  t.match(await ended(), { code: 'SIGTERM', errors: /^idle/ })
+})

@@ -1,0 +1,55 @@
+/** What a program sends after a block arrives, although its peers have forgotten it. */
+
+import t from 'tap'
+import { text } from '../../../src/index.ts'
+import { startNodes } from '../../support/simulation.ts'
+
+async function begin(t) {
+  const { simulation, nodes } = await startNodes(t, {}, { name: 'monitor', group: 'BACKUPS' })
+  const [backup, monitor] = nodes
+  const [heard, codes] = [[], []]
+  for (const type of ['shout', 'whisper'])
+    monitor.on(type, ({ content }) => heard.push(text(content)))
+  monitor.on('exit', ({ cause }) => heard.push(cause))
+  backup.on('warning', ({ code }) => codes.push(code))
+  await simulation.run(3_000)
+
+  /** `next` runs right after the block, before the node has read anything. */
+  const block = async (ms, next) => {
+    simulation.pause(backup)
+    await simulation.run(ms)
+    simulation.resume(backup)
+    return simulation.runUntil(Promise.resolve(next()))
+  }
+  return { simulation, backup, monitor, heard, codes, block }
+}
+
+t.test('a shout, a whisper and a stop after a block of 35 s arrive in order', async (t) => {
+  const { simulation, backup, heard, codes, block } = await begin(t)
+  const counts = await block(35_000, async () => {
+    const counts = [backup.shout('BACKUPS', 'done'), backup.whisper('monitor', 'bye')]
+    await backup.stop()
+    return counts
+  })
+  await simulation.run(1_000)
+  t.strictSame([counts, heard, codes], [[1, 1], ['expired', 'done', 'bye', 'goodbye'], []])
+})
+
+t.test('a message is named if its peer has left during the block', async (t) => {
+  const { simulation, backup, monitor, codes, block } = await begin(t)
+  simulation.schedule(33_000, () => void monitor.stop())
+  await block(35_000, () => backup.shout('BACKUPS', 'done'))
+  await simulation.run(11_000)
+  t.strictSame(codes, ['work-unsent'])
+})
+
+t.test('after a short block, a message does not wait for a silent peer', async (t) => {
+  const { simulation, backup, heard, block } = await begin(t)
+  const other = simulation.createLyre()
+  await other.start()
+  await simulation.run(3_000)
+  simulation.crash(other)
+  await block(10_000, () => backup.shout('BACKUPS', 'done'))
+  await simulation.run(100)
+  t.strictSame(heard, ['done'])
+})

@@ -1,0 +1,94 @@
+/** What a program has produced gets through a dropout at its stop (harmony.md 6.14). */
+
+import t from 'tap'
+import { Doc } from 'yjs'
+import { watchLogs } from '../../../../src/index.ts'
+import { shareYjs } from '../../../../src/libraries/documents/yjs.ts'
+import { openMap } from '../../../../src/libraries/maps/index.ts'
+import { startNodes } from '../../../support/simulation.ts'
+
+/** `open` returns the function that produces the work. */
+const WORK = {
+  'a kept value': {
+    take: (peer, got) => peer.on('value', ({ value }) => value && got()),
+    open: (lyre) => () => lyre.set('level', 1, { keepMs: 60_000 }),
+  },
+  'an entry of a map': {
+    take: async (peer, got) => (await openMap(peer, 'settings')).watch('level', got),
+    open: async (lyre) => {
+      const map = await openMap(lyre, 'settings')
+      return () => map.set('level', 1)
+    },
+    options: { state: 'state' },
+  },
+  'an edit of a document': {
+    take: (peer, got) => shareYjs(peer, 'notes', new Doc()).doc.on('update', got),
+    open: (lyre) => {
+      const { doc } = shareYjs(lyre, 'notes', new Doc())
+      return () => doc.getText().insert(0, 'soup')
+    },
+  },
+  'a record': {
+    take: (peer, got) =>
+      void watchLogs(peer).on('line', ({ record }) => record?.text === 'soup' && got()),
+    open: (lyre) => () => lyre.log('info', 'soup'),
+    options: { log: { level: 'info' } },
+  },
+}
+
+const LIVE_VALUE = { ...WORK['a kept value'], open: (lyre) => () => lyre.set('level', 1) }
+
+/** A job and two peers that need its work. */
+async function begin(t, { take, open, options }) {
+  const displays = ['near', 'far'].map((name) => ({ name, state: 'state' }))
+  const { simulation, nodes } = await startNodes(t, { name: 'job', ...options }, ...displays)
+  const [job, near, far] = nodes
+  const holders = new Set()
+  const codes = []
+  job.on('warning', ({ code }) => codes.push(code))
+  const opened = [open(job), ...[near, far].map((peer) => take(peer, () => holders.add(peer.name)))]
+  const [produce] = await simulation.runUntil(Promise.all(opened))
+  await simulation.run(5_000)
+
+  const finish = async () => {
+    const beganAt = simulation.now
+    const times = {}
+    job.on('stop', () => Object.assign(times, { eventMs: simulation.now - beganAt }))
+    await simulation.runUntil(Promise.resolve(produce()).then(() => job.stop()))
+    return { ...times, stopMs: simulation.now - beganAt }
+  }
+  return { simulation, job, near, far, holders, codes, finish }
+}
+
+for (const [name, work] of Object.entries(WORK)) {
+  t.test(`${name} gets through a dropout, and the event stop does not wait`, async (t) => {
+    const { simulation, job, near, far, holders, codes, finish } = await begin(t, work)
+    simulation.partition([[job], [near, far]])
+    simulation.schedule(8_000, () => simulation.heal())
+    const { eventMs } = await finish()
+    await simulation.run(3_000)
+    t.ok(holders.size > 0)
+    t.ok(eventMs <= 1_100)
+    t.strictSame(codes, [])
+  })
+
+  t.test(`${name} waits for no second peer`, async (t) => {
+    const { simulation, job, near, far, holders, finish } = await begin(t, work)
+    simulation.partition([[job, near], [far]])
+    t.ok((await finish()).stopMs < 3_000)
+    t.strictSame([...holders], ['near'])
+  })
+
+  t.test(`${name} is named if all peers have exited, unless a disk has it`, async (t) => {
+    const { simulation, near, far, codes, finish } = await begin(t, work)
+    for (const peer of [near, far]) simulation.crash(peer)
+    t.ok((await finish()).stopMs < 35_000)
+    t.equal(/unsent/.test(codes.join()), work.options?.state === undefined)
+  })
+}
+
+t.test('a plain live value keeps its second', async (t) => {
+  const { simulation, job, near, far, finish } = await begin(t, LIVE_VALUE)
+  simulation.partition([[job], [near, far]])
+  t.ok((await finish()).stopMs < 2_000)
+})
