@@ -64,7 +64,7 @@ choose_stages() {
   if $is_release; then stages=("${release_run[@]}"); else stages=("${change_run[@]}"); fi
 }
 
-workloads=(book flap flashcrowd rolling sleepers roam soak hostile sealed logs questions)
+workloads=(book flap flashcrowd rolling sleepers roam soak hostile sealed logs questions obvious)
 
 # slow_tests STAGE: prints the *.slow.test.ts that belong to a stage.
 slow_tests() {

@@ -114,6 +114,7 @@ export class Checker {
         nodes.action(node, action)
       },
       event: ({ node: simulated, event }) => {
+        this.ledger.handleEvent(simulated, event)
         const node = nodes.get(simulated)
         // A kept value outlives the session with its owner.
         if (node === undefined || event.type === 'value') return

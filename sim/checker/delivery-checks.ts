@@ -261,7 +261,8 @@ export class MessageChecks {
 
     const isSameSession = session !== undefined && session === conversation.session
     for (const skipped of this.#countMissing(conversation, index, node)) {
-      const isWithdrawn = skipped.isWithdrawable && skipped.session !== message.session
+      const isWithdrawn =
+        skipped.isWithdrawable && skipped.session !== skipped.sender.sessions.get(node.uuid)
       if (isSameSession && !isWithdrawn) this.#reportGap(node, peer, skipped)
     }
     this.#accountOf(message.sender).arrivedCount++

@@ -28,6 +28,8 @@ export type Invariant =
   | 'I26'
   | 'I27'
   | 'I28'
+  | 'I29'
+  | 'I30'
 
 /**
  * A record of the history as text. `cause` is the id of the record that caused it, or 0 if unknown.

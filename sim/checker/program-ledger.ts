@@ -1,17 +1,21 @@
 // Says which program has to get what, from the programs' own accounts of their work. The other
-// checks follow the nodes. This one knows only what a program does and is told. (I26 to I28)
+// checks follow the nodes. This one knows only what a program does and is told. (I26 to I30)
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
+import type { LyreEvent } from '../../src/node/events/events.ts'
 import type { Fault, SimulatedNode } from '../world/history.ts'
 import type { Report } from './findings.ts'
 import type { RecentFaults } from './recent-faults.ts'
 import type { Conditions } from './session-checks.ts'
+import { ValueLedger } from './value-ledger.ts'
 
 /** How long a fault can have effects. */
 const AFTERMATH_MS = 60_000
 /** Peers know of a join after this time, in addition to its travel time. */
 const JOIN_MS = 10
+/** Peers have the first value of a program after this time. */
+const VALUE_MS = 1_000
 /** On links that take longer, the handshakes with a peer do not fit into the search. */
 const TRAVEL_MS_MAX = 100
 
@@ -45,6 +49,7 @@ export class ProgramAccount {
 
 /** The accounts of all programs of a run. */
 export class ProgramLedger {
+  readonly values: ValueLedger
   readonly #clock: { readonly now: number }
   readonly #recentFaults: RecentFaults
   readonly #conditions: Conditions
@@ -63,6 +68,7 @@ export class ProgramLedger {
     this.#recentFaults = run.recentFaults
     this.#conditions = conditions
     this.#report = report
+    this.values = new ValueLedger(run.clock, report)
   }
 
   open(node: SimulatedNode): ProgramAccount {
@@ -74,6 +80,14 @@ export class ProgramLedger {
   handleFault(fault: Fault): void {
     if (fault.type !== 'crash' && fault.type !== 'move') return
     for (const account of this.#accounts) account.isCutShort ||= account.simulated === fault.node
+    this.values.excuse(fault.node)
+  }
+
+  handleEvent(node: SimulatedNode, event: LyreEvent): void {
+    if (this.#accounts.size === 0) return
+    this.values.handleEvent(node, event, (uuid) =>
+      [...this.#accounts].some(({ simulated }) => simulated.uuid === uuid && isRunning(simulated)),
+    )
   }
 
   /** @returns the number of the message, which its recipients pass to handleMessage(). */
@@ -88,22 +102,42 @@ export class ProgramLedger {
    * it.
    */
   checkFirstShout(sender: ProgramAccount, group: string, recipients: readonly Uuid[]): void {
-    const { losesBeacons, isSlow, travelMs } = this.#conditions
-    if (losesBeacons || isSlow || travelMs > TRAVEL_MS_MAX) return
-
-    const { now } = this.#clock
-    for (const member of this.#accounts) {
-      const { simulated, readyAt } = member
-      const isRunning = simulated.state === 'running' && simulated.lyre?.state === 'started'
-      const isMember = member.group === group && readyAt < now - JOIN_MS - travelMs
-      if (member === sender || !isRunning || !isMember || recipients.includes(simulated.uuid))
-        continue
-
-      const pair = [sender.simulated, simulated] as const
-      if (this.#recentFaults.has(pair, now - AFTERMATH_MS, 'start', 'stop')) continue
+    for (const member of this.#knownBy(sender)) {
+      if (member.group !== group || recipients.includes(member.simulated.uuid)) continue
       const expected = `its first shout to reach each running member of ${group}`
       this.#report('I26', { node: sender, peer: member, expected, seen: 'it leaves one out' })
     }
+  }
+
+  /** @param owners the peers whose values the program's first values() has listed. */
+  checkFirstValues(reader: ProgramAccount, owners: readonly Uuid[]): void {
+    for (const owner of this.#knownBy(reader)) {
+      const { simulated } = owner
+      const hasValue = this.values.hasValueSince(simulated, this.#clock.now - VALUE_MS)
+      if (!hasValue || owners.includes(simulated.uuid)) continue
+      const expected = 'its first values() to be complete'
+      this.#report('I29', { node: reader, peer: owner, expected, seen: 'it lacks a value' })
+    }
+  }
+
+  /** The events of a program's late listeners do not add up to the state of its node. */
+  handleWrongState(node: ProgramAccount, seen: string): void {
+    this.#report('I29', { node, expected: 'the present state, and then each change', seen })
+  }
+
+  /** The programs that have been ready for so long, and so undisturbed, that another knows them. */
+  #knownBy(asker: ProgramAccount): ProgramAccount[] {
+    const { losesBeacons, isSlow, travelMs } = this.#conditions
+    if (losesBeacons || isSlow || travelMs > TRAVEL_MS_MAX) return []
+
+    const { now } = this.#clock
+    return [...this.#accounts].filter(
+      ({ simulated, readyAt }) =>
+        simulated !== asker.simulated &&
+        isRunning(simulated) &&
+        readyAt < now - JOIN_MS - travelMs &&
+        !this.#recentFaults.has([asker.simulated, simulated], now - AFTERMATH_MS, 'start', 'stop'),
+    )
   }
 
   handleMessage({ simulated: { uuid } }: ProgramAccount, number: number): void {
@@ -123,7 +157,9 @@ export class ProgramLedger {
     for (const account of this.#accounts) {
       account.sent = []
       account.lostCounts.clear()
-      if (account.simulated.state === 'crashed') this.#accounts.delete(account)
+      if (account.simulated.state !== 'crashed') continue
+      this.#accounts.delete(account)
+      this.values.forget(account.simulated)
     }
   }
 
@@ -156,4 +192,8 @@ export class ProgramLedger {
   #hasHandled(uuid: Uuid, { number }: Sent): boolean {
     return this.#handled.get(uuid)?.has(number) === true
   }
+}
+
+function isRunning({ state, lyre }: SimulatedNode): boolean {
+  return state === 'running' && lyre?.state === 'started'
 }

@@ -10,9 +10,11 @@ import type { Invariant } from '../../sim/checker/findings.ts'
 import type { WorkloadName } from '../../sim/runs/workloads.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon-discovery.ts'
 import { EventStream } from '../../src/node/events/event-stream.ts'
+import { LateReaders } from '../../src/node/events/late-readers.ts'
 import { ListQueries } from '../../src/node/lists/list-queries.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import { Membership } from '../../src/node/security/membership.ts'
+import { ValueDelivery } from '../../src/node/stopping/value-delivery.ts'
 import { Mesh } from '../../src/node/transport/mesh.ts'
 import { Problems } from '../../src/node/warnings/problems.ts'
 
@@ -539,6 +541,25 @@ export const MUTANTS: readonly Mutant[] = [
         ended.add(self)
         return isFirst ? self.return() : original()
       }),
+  },
+  {
+    name: 'lets no loop finish after a signal',
+    breaks: ['I28'],
+    workload: 'obvious',
+    make: () => wrap(EventStream.prototype, 'waitingMessages', () => []),
+  },
+  {
+    name: 'tells late listeners nothing of the present state',
+    breaks: ['I29'],
+    workload: 'obvious',
+    make: () => wrap(LateReaders.prototype, 'add', () => {}),
+  },
+  {
+    name: 'gives a kept value one second at a stop',
+    breaks: ['I30'],
+    workload: 'obvious',
+    faults: 'partition',
+    make: () => wrap(ValueDelivery.prototype, 'share', () => []),
   },
   {
     name: 'emits stop before it has stopped reading',

@@ -25,8 +25,12 @@ export interface Habits {
   readonly bursts: readonly Burst[]
   /** The `keepMs` of the value that it sets after each burst. Undefined if it sets none. */
   readonly keepMs: number | undefined
+  /** When it first looks at its peers and their values. Undefined if it never does. */
+  readonly lookMs: number | undefined
   /** How long it runs after its last burst. */
   readonly restMs: number
+  /** After a signal, its process ends soon after the stop. */
+  readonly end: 'stop' | 'signal'
 }
 
 export function drawHabits(random: Random): Habits {
@@ -44,6 +48,8 @@ export function drawHabits(random: Random): Habits {
     audience: random.pick(GROUPS),
     bursts: Array.from({ length: random.below(6) }, drawBurst),
     keepMs: random.pick([undefined, 0, 60_000]),
+    lookMs: random.pick([undefined, 0.1, random.below(100), random.below(5_000)]),
     restMs: random.chance(0.5) ? 0 : random.below(30_000),
+    end: random.pick(['stop', 'stop', 'signal'] as const),
   }
 }

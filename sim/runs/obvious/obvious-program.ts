@@ -1,14 +1,19 @@
 // One small program with default options, on one node. It tells the ledger what it does and gets.
 
 import type { Frames } from '../../../protocol/zre/zre.ts'
+import type { EventStream } from '../../../src/node/events/event-stream.ts'
 import { text } from '../../../src/node/events/events.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
+import { SIGNAL_STEPS } from '../../../src/node/node-internals.ts'
 import type { ProgramAccount, ProgramLedger } from '../../checker/program-ledger.ts'
 import type { Simulation } from '../../simulation.ts'
 import type { Burst, Habits } from './habits.ts'
+import { followState } from './late-view.ts'
 
 /** A paused process checks this often whether it may go on. */
 const PAUSED_MS = 100
+/** After a signal, a process ends this long after its stop. */
+const EXIT_MS = 2_000
 
 /** What a program shares with the others of its run. */
 export interface Surroundings {
@@ -24,7 +29,11 @@ export class ObviousProgram {
   readonly #around: Surroundings
   readonly #account: ProgramAccount
   #isListening = false
-  #isLooping = false
+  /** Undefined from the event `stop` on, although the loop may still handle waiting messages. */
+  #stream: EventStream | undefined
+  #hasLooked = false
+  /** After a signal: the `askCount` at which the loop has taken the messages that waited then. */
+  #askGoal: number | undefined
 
   /** Runs the lines before `await lyre.start()`. */
   constructor(lyre: Lyre, habits: Habits, around: Surroundings) {
@@ -38,7 +47,7 @@ export class ObviousProgram {
       lostCounts.set(uuid, lost + (lostCounts.get(uuid) ?? 0))
     })
     lyre.on('warning', ({ code }) => {
-      this.#account.isWarned ||= code === 'work-unsent' && lyre.state === 'stopping'
+      this.#account.isWarned ||= code === 'work-unsent'
     })
     if (habits.setUp === 'before') this.#setUp()
   }
@@ -48,17 +57,35 @@ export class ObviousProgram {
    * @returns whether the program has come to its `await lyre.stop()`.
    */
   async run(): Promise<boolean> {
-    const { bursts, restMs } = this.#habits
+    const { bursts, lookMs, restMs, end } = this.#habits
+    this.#askGoal = undefined
     this.#setUp()
     this.#account.readyAt = this.#around.simulation.now
+    if (lookMs !== undefined) void this.#sleep(lookMs).then(() => this.#look())
 
     for (const [index, burst] of bursts.entries()) {
       if (burst.pauseMs > 0) await this.#sleep(burst.pauseMs)
       if (!this.#isActing) return false
-      await this.#send(burst, index)
+      await this.#send(burst, index === 0)
     }
-    if (restMs > 0) await this.#sleep(restMs)
+    // A signal comes in a turn of its own.
+    if (restMs > 0 || end === 'signal') await this.#sleep(Math.max(1, restMs))
     return this.#isActing
+  }
+
+  /**
+   * If this program ends by a signal, sends it. Call it right before the stop that follows run().
+   */
+  prepareEnd(): void {
+    if (this.#habits.end === 'stop') return
+    const stream = this.#stream
+    this.#askGoal = stream && stream.askCount + stream.length
+    SIGNAL_STEPS.noteSignal(this.#lyre)
+    this.#around.ledger.values.excuse(this.#account.simulated)
+    void this.#lyre
+      .stop()
+      .then(() => this.#around.simulation.sleep(EXIT_MS))
+      .then(() => stream?.return())
   }
 
   get #isActing(): boolean {
@@ -73,7 +100,7 @@ export class ObviousProgram {
     this.#lyre.join(group)
     this.#account.group = group
     if (reader !== 'loop') this.#listen()
-    else if (!this.#isLooping) void this.#loop()
+    else if (this.#stream === undefined) void this.#loop()
   }
 
   #listen(): void {
@@ -92,21 +119,34 @@ export class ObviousProgram {
       hasStopped = true
     })
     lyre.on('shout', checkTime)
-    if (this.#habits.keepMs !== undefined) lyre.on('value', checkTime)
+    if (this.#habits.lookMs === undefined) lyre.on('value', checkTime)
 
     if (this.#habits.reader === 'listener') lyre.on('shout', ({ content }) => this.#note(content))
     else lyre.on('shout', ({ content }) => this.#handle(content))
   }
 
   async #loop(): Promise<void> {
-    this.#isLooping = true
-    // The loop ends after the messages that wait, while the next start needs a new one at once.
+    const stream = this.#lyre.events() as EventStream
+    this.#stream = stream
     this.#lyre.once('stop', () => {
-      this.#isLooping = false
+      this.#stream = undefined
+      if (stream.askCount < (this.#askGoal ?? 0))
+        this.#around.ledger.handleLateEvent(this.#account, 'a message that waited at the signal')
     })
-    for await (const event of this.#lyre.events()) {
+
+    for await (const event of stream) {
       if (event.type === 'shout') await this.#handle(event.content)
     }
+  }
+
+  #look(): void {
+    if (this.#hasLooked || !this.#isActing) return
+    this.#hasLooked = true
+
+    const { ledger } = this.#around
+    const owners = this.#lyre.values().map(({ peer }) => peer.uuid)
+    ledger.checkFirstValues(this.#account, owners)
+    followState(this.#lyre, (seen) => ledger.handleWrongState(this.#account, seen))
   }
 
   async #handle(content: Frames): Promise<void> {
@@ -119,20 +159,24 @@ export class ObviousProgram {
     this.#around.ledger.handleMessage(this.#account, Number(text(content.slice(0, 1))))
   }
 
-  async #send({ count, bytes }: Burst, burstIndex: number): Promise<void> {
+  async #send({ count, bytes }: Burst, isFirst: boolean): Promise<void> {
     const lyre = this.#lyre
     const { ledger } = this.#around
     const { audience: group, keepMs } = this.#habits
 
     for (let index = 0; index < count && this.#isActing; index++) {
       const recipients = lyre.peersInGroup(group).map(({ uuid }) => uuid)
-      if (burstIndex === 0 && index === 0) ledger.checkFirstShout(this.#account, group, recipients)
+      if (isFirst && index === 0) ledger.checkFirstShout(this.#account, group, recipients)
       const number = ledger.addMessage(this.#account, recipients)
       lyre.shout(group, [String(number), new Uint8Array(bytes)])
       // The wait rejects if a fault stops the node.
       if (lyre.congested({ group })) await lyre.drained({ group }).catch(() => {})
     }
-    if (keepMs !== undefined && this.#isActing) lyre.set('bursts', burstIndex + 1, { keepMs })
+    if (keepMs === undefined || !this.#isActing) return
+
+    const isAwaited = keepMs > 0 && !this.#account.isCutShort
+    const readers = isAwaited ? lyre.peers().map(({ uuid }) => uuid) : []
+    lyre.set('level', ledger.values.addValue(this.#account.simulated, readers), { keepMs })
   }
 
   /** The node's own timers would count as something that its stop has left behind. */

@@ -53,10 +53,12 @@ export class ObviousPrograms implements Workload {
 
   handleStart(slot: NodeSlot): void {
     const { lyre } = slot
-    void this.#programs
-      .get(lyre)
-      ?.run()
-      .then((isDone) => isDone && slot.lyre === lyre && this.#runNodes?.stop(slot))
+    const program = this.#programs.get(lyre)
+    void program?.run().then((isDone) => {
+      if (!isDone || slot.lyre !== lyre) return
+      program.prepareEnd()
+      this.#runNodes?.stop(slot)
+    })
   }
 
   begin(runNodes: RunNodes): void {
