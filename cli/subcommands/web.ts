@@ -1,8 +1,7 @@
 // `lyre web`: serves a page that shows the network, and lets browsers take part.
 
-import { disk, type Lyre, type Peer, saveFile } from '../../src/index.ts'
+import { disk, saveFile } from '../../src/index.ts'
 import { APPS } from '../../src/project/machine-paths.ts'
-import { isPassiveVisitor } from '../../src/visitors/visitor-headers.ts'
 import { serveWeb, type WebServer } from '../../web/server/index.ts'
 import { warningLines } from '../shared/event-formatter.ts'
 import {
@@ -20,7 +19,7 @@ import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-
 import type { ProcessIo } from '../shared/process-io.ts'
 import { projectOf } from '../shared/project.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import { OWN_WARNINGS, tryJoin, visit } from '../shared/subcommand-runner.ts'
+import { OWN_WARNINGS, visit } from '../shared/subcommand-runner.ts'
 import { defaultName } from '../shared/user-identity.ts'
 import { styled } from '../terminal/control-characters.ts'
 import { isColoured } from '../terminal/terminal.ts'
@@ -112,6 +111,7 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
 
   const projectName = projectOf(settings, io)?.name ?? installedAppOf(io)
   const host = listen?.host ?? (lan && '0.0.0.0')
+  // The server of an observer follows its peers into their groups.
   const own = { ...settings, name, options: limitsOf(settings), isObserver: group === undefined }
 
   return visit(own, io, async ({ lyre, signal, output, print, printJson }) => {
@@ -120,8 +120,6 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
     const server = await serveWeb(lyre, { ...place, ...page, projectName })
 
     try {
-      if (group === undefined)
-        lyre.on('join', (event) => joinOrEvict(lyre, event.peer, event.group))
       lyre.on('warning', (warning) => {
         if (warning.afterGoodbye || OWN_WARNINGS.includes(warning.code)) return
         print(warningLines(warning).join('\n'))
@@ -148,22 +146,6 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
 /** An installed machine has no project file, but the unit names the folder of its application. */
 function installedAppOf({ variables: { NODE_PATH = '' } }: ProcessIo): string | undefined {
   return new RegExp(`^${APPS}/([^/]+)/node_modules$`).exec(NODE_PATH)?.[1]
-}
-
-/**
- * Joins a peer's group. If the node is at its group limit, it makes room by leaving the groups that
- * contain only passive visitors.
- */
-export function joinOrEvict(lyre: Lyre, peer: Peer, group: string): void {
-  // Two observers that followed each other would join and leave groups forever.
-  if (isPassiveVisitor(peer)) return
-  tryJoin(lyre, group)
-  const own = lyre.ownGroups()
-  if (own.includes(group)) return
-  // Never leave the groups of Lyre's libraries, because the dashboard joins them only once.
-  const followed = own.filter((each) => !each.startsWith('lyre/'))
-  for (const each of followed) if (lyre.peersInGroup(each).every(isPassiveVisitor)) lyre.leave(each)
-  tryJoin(lyre, group)
 }
 
 function describe({ url, joinUrl, code }: WebServer, { app, lan, alias }: WebSettings): string[] {

@@ -196,6 +196,7 @@ export class PageState {
         node,
         group,
         withMessages,
+        showsShouts: this.view === 'map' || (withMessages && this.shows('events')),
         ...place,
         ...this.#valuesQuery(plotter),
       }

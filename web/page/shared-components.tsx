@@ -113,11 +113,23 @@ export function Scroller(props: {
   )
 }
 
-/** A warning that a list may be incomplete, with the names of the nodes that have not answered. */
-export function Unanswered({ viewModel }: { readonly viewModel: ViewModel }): VNode | null {
+/** Warnings that a list may be incomplete, with the nodes and groups that the server misses. */
+export function Unanswered({ viewModel }: { readonly viewModel: ViewModel }): VNode {
   const names = viewModel.answers?.missing.map(({ name }) => label(name)) ?? []
-  if (names.length === 0) return null
-  return <p class="hint warn">This may be incomplete: no answer from {names.join(', ')}.</p>
+  const groups = viewModel.unheardGroups?.map((name) => label(name)) ?? []
+  return (
+    <>
+      {names.length > 0 && (
+        <p class="hint warn">This may be incomplete: no answer from {names.join(', ')}.</p>
+      )}
+      {groups.length > 0 && (
+        <p class="hint warn">
+          Values and files for {groups.join(', ')} are missing, because the server stays out of a
+          group with a stream. To get them, name the groups with <code>lyre web --group</code>.
+        </p>
+      )}
+    </>
+  )
 }
 
 /**

@@ -18,6 +18,8 @@ export interface ViewQuery {
   readonly node?: string | undefined
   /** Only members of this group. */
   readonly group?: string | undefined
+  /** Whether the tab shows the shouts that `node` and `group` select. */
+  readonly showsShouts?: boolean | undefined
   /** Asks for the changes of the table of values. */
   readonly table?: TableCursor | undefined
   /** Asks for the history of values. */
@@ -210,6 +212,8 @@ export interface ViewModel {
   readonly missingDevices?: readonly ViewDevice[]
   /** The names of the dead or missing nodes and devices that users have dismissed. */
   readonly dismissed?: readonly string[]
+  /** The groups whose values and offers are missing, because the server avoids their streams. */
+  readonly unheardGroups?: readonly string[]
   /** Which nodes have not answered the server yet. Undefined for a simulated run. */
   readonly answers?: Answers
   readonly nodes: readonly ViewNode[]

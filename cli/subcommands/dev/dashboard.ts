@@ -8,7 +8,6 @@ import type { Project } from '../../../src/project/model.ts'
 import { asVisitor } from '../../../src/visitors/visitor-headers.ts'
 import { serveWeb, type WebServer } from '../../../web/server/index.ts'
 import { DEV_OWNER, dashboardPortOf, devFolderOf, devNetworkOf } from '../../shared/dev-folder.ts'
-import { joinOrEvict } from '../web.ts'
 import { pageOf } from './page-files.ts'
 
 export class Dashboard {
@@ -37,7 +36,6 @@ export class Dashboard {
     await this.close()
 
     const lyre = createLyre(asVisitor({ ...devNetworkOf(project), name: DEV_OWNER }, true))
-    lyre.on('join', ({ peer, group }) => joinOrEvict(lyre, peer, group))
     this.#lyre = lyre
     this.#page = app
     const options = { app, projectName: project.name, token: tokenOf(project) }

@@ -18,6 +18,7 @@ import { type Server, servers, watchServers } from '../../../src/libraries/servi
 import { Rights } from '../../../src/node/devices/rights.ts'
 import { listen } from '../../../src/node/reporting/library-listeners.ts'
 import { listenToOwnValues } from '../../../src/node/values/own-value-listeners.ts'
+import { isObserver } from '../../../src/visitors/visitor-headers.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {
   BARS,
@@ -36,6 +37,7 @@ import { SyncMonitor } from '../sync-monitor.ts'
 import { readableArchives } from '../tab-rights.ts'
 import { CardControls } from './card-controls.ts'
 import { Elections } from './elections.ts'
+import { GroupFollower } from './group-follower.ts'
 import { deviceDetails, MissingDevices } from './missing-devices.ts'
 import { MissingNodeFilter } from './missing-node-filter.ts'
 import { groupsShown, NodeTable } from './node-table.ts'
@@ -104,6 +106,8 @@ export class LiveView {
   readonly #elections: Elections
   readonly #statuses: Statuses
   readonly #controls: CardControls
+  /** Undefined if the user or the program chooses the groups. */
+  readonly #groups: GroupFollower | undefined
   readonly #missingNodeFilter = new MissingNodeFilter()
   readonly #updates = new UpdateLog((update) => this.#add(update))
   readonly #withdrawSubscription: () => void
@@ -126,6 +130,7 @@ export class LiveView {
     this.#gaps = new Gaps(lyre, this.#table)
     this.#statuses = new Statuses(lyre)
     this.#controls = new CardControls(lyre, this.#table)
+    this.#groups = isObserver(lyre) ? new GroupFollower(lyre) : undefined
     this.#elections = new Elections(lyre, (update) => this.#add(update))
 
     const noteServers = (): void => {
@@ -154,6 +159,7 @@ export class LiveView {
     this.#statuses.close()
     this.#controls.close()
     this.#missingDevices.close()
+    this.#groups?.close()
     this.#unwatchServers()
     this.#withdrawSubscription()
     for (const unlisten of this.#unlistens) unlisten()
@@ -185,6 +191,7 @@ export class LiveView {
     const { uuid, clock } = this.#lyre
     const now = Math.ceil(clock.uptime())
     this.#gaps.noticeSleep(now)
+    this.#groups?.handleQuery(query)
 
     const nodes = this.#nodeTable.nodes(now)
     const peers = nodes.filter(({ kind, condition }) => kind !== 'host' && condition !== 'gone')
@@ -213,6 +220,7 @@ export class LiveView {
       dismissed: this.#dismissedNames(reports.dismissed),
       failedUpdates: this.#updates.failures(),
       missingDevices: answers.isEarly ? [] : this.#missingDevices.missing(),
+      unheardGroups: this.#groups?.unheard() ?? [],
       answers,
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
@@ -276,7 +284,8 @@ export class LiveView {
       event.type === 'value'
         ? this.#takeValue(event) && !isDeepStrictEqual(event.value, event.previous)
         : !('group' in event && isInternal(event.group))
-    if (!isShown) return
+    // The values of a group vanish when the server leaves it, although no node has deleted them.
+    if (!isShown || (event.type === 'value' && this.#groups?.hasLeft(event.group))) return
 
     const update = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
     if (event.type === 'value') this.#add(update, this.#values)

@@ -25,6 +25,7 @@ export const VIEW_QUERY: Field = objectOf({
   optional: {
     node: TEXT,
     group: TEXT,
+    showsShouts: BOOLEAN,
     table: CURSOR,
     lines: LINES,
     at: TIME,
