@@ -93,3 +93,19 @@ t.test('an action reads the same for its writer as for the others', async (t) =>
   await type(page, 'Message', '/me waves')
   await t.resolves(shows(page, 'Chat', 'bob waves'))
 })
+
+t.test('the next person at a panel finds nothing of the one who has left', async (t) => {
+  const { ada, server, open } = await openSite(t)
+  const page = await open(unfolded(server.url))
+  await type(page, 'Your name', 'carol')
+  const { peer } = await ada.next('enter', 'carol')
+  ada.lyre.whisper(peer.uuid, 'your pay rise is through')
+  await shows(page, 'Conversation', 'pay rise')
+  await page.getByRole('textbox', { name: 'Message' }).fill('/msg ada thank you')
+  await page.getByRole('button', { name: 'Leave the chat' }).click()
+
+  t.equal(await page.getByRole('textbox', { name: 'Your name' }).inputValue(), '')
+  await type(page, 'Your name', 'frank')
+  await shows(page, 'Chat', 'as frank')
+  t.equal(await page.getByRole('log').textContent(), '')
+})

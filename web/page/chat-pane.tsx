@@ -1,7 +1,7 @@
 // The chat: first a name, then the conversation.
 
 import type { VNode } from 'preact'
-import { useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { ChatLine } from './chat-session.ts'
 import { Icon, IconButton, type PaneProps, Scroller } from './shared-components.tsx'
 import { clockTime, groupsOf, label } from './text-formatting.ts'
@@ -14,6 +14,11 @@ export function ChatPane(props: ChatProps): VNode {
   const { chat, firstRoom } = props
   const { lyre, partner, room } = chat
   const field = useRef<HTMLInputElement>(null)
+
+  // An unsent line must not stay for the next person, or become their name.
+  useLayoutEffect(() => {
+    if (lyre === undefined) field.current!.value = ''
+  }, [lyre])
 
   const submit = (event: Event): void => {
     event.preventDefault()

@@ -33,7 +33,7 @@ export interface ChatLine {
 
 export class ChatSession {
   lyre: BrowserLyre | undefined
-  readonly lines: ChatLine[] = []
+  lines: ChatLine[] = []
   room = ''
   /** The recipient, while the user writes to a single peer. */
   partner: Recipient | undefined
@@ -138,7 +138,10 @@ export class ChatSession {
       } else if (peer.groups.includes(this.room)) queueMicrotask(() => notice(peer, 'left'))
     })
     lyre.on('connection', ({ refusal = '' }) => this.#change({ error: refusal }))
-    lyre.on('stop', () => this.#change({ lyre: undefined, partner: undefined }))
+    // The next person at a shared panel must not find this conversation.
+    lyre.on('stop', () =>
+      this.#change({ lyre: undefined, partner: undefined, lines: [], unread: 0 }),
+    )
   }
 
   #receive(peer: Peer, where: string, content: readonly Uint8Array[]): void {
