@@ -13,6 +13,8 @@ export interface FieldNotes {
   /** Whether this argument or property may be left out. */
   readonly isOptional?: boolean | undefined
   readonly isNullable?: boolean | undefined
+  /** Whether a form has to mask it (descriptions.md 3.5). */
+  readonly isSecret?: boolean | undefined
 }
 
 /** What a summary has of a numeric field, in the order of its columns. */
@@ -112,6 +114,7 @@ const KEYWORDS = [
   'minLength',
   'maxLength',
   'format',
+  'writeOnly',
   'properties',
   'additionalProperties',
   'required',
@@ -168,6 +171,12 @@ export function readArguments(schema: unknown): Field[] | undefined {
   return listed.map((item, at) => ({ ...reader.field(item), isOptional: at >= requiredCount }))
 }
 
+/** Whether a schema marks its value as a secret. */
+export function isSecretSchema(given: unknown): boolean {
+  const { writeOnly, format } = schemaOf(given)
+  return writeOnly === true || format === 'password'
+}
+
 class FieldReader {
   readonly #root: Schema
   #stepsLeft = STEPS_MAX
@@ -178,6 +187,19 @@ class FieldReader {
 
   field(given: unknown, isNested = false): Field {
     const schema = this.#withoutNull(this.resolve(given))
+    const field = this.#fieldOf(schema, isNested)
+    if (field.kind !== 'object')
+      return this.#containsSecret(given) ? { ...field, isSecret: true } : field
+    if (!isSecretSchema(schema)) return field
+
+    const properties = field.properties.map(({ name, field }) => ({
+      name,
+      field: { ...field, isSecret: true },
+    }))
+    return { ...field, properties, isSecret: true }
+  }
+
+  #fieldOf(schema: Schema, isNested: boolean): Field {
     const notes = notesOf(schema)
     const options = 'const' in schema ? [schema.const] : (schema.enum ?? alternativesOf(schema))
     if (Array.isArray(options)) {
@@ -226,12 +248,30 @@ class FieldReader {
       for (const word of KEYWORDS) {
         if (word in schema && !(word in merged)) merged[word] = schema[word]
       }
-      const [, place, name] = /^#\/(\$defs|definitions)\/(.+)/.exec(textOf(schema.$ref) ?? '') ?? []
-      if (place === undefined || name === undefined) return merged
-      const key = name.replaceAll('~1', '/').replaceAll('~0', '~')
-      schema = schemaOf(schemaOf(this.#root[place])[key])
+      const target = this.#targetOf(schema)
+      if (target === undefined) return merged
+      schema = target
     }
     return {}
+  }
+
+  /** Undefined if the schema has no reference that may be followed. */
+  #targetOf({ $ref }: Schema): Schema | undefined {
+    const [, place, name] = /^#\/(\$defs|definitions)\/(.+)/.exec(textOf($ref) ?? '') ?? []
+    if (place === undefined || name === undefined) return undefined
+    const key = name.replaceAll('~1', '/').replaceAll('~0', '~')
+    return schemaOf(schemaOf(this.#root[place])[key])
+  }
+
+  /** Visits each part once. It spends no steps, because a search that gave up would leak. */
+  #containsSecret(given: unknown): boolean {
+    const parts = new Set([given])
+    for (const part of parts) {
+      if (isSecretSchema(part)) return true
+      const schema = schemaOf(part)
+      for (const inner of [...Object.values(schema), this.#targetOf(schema)]) parts.add(inner)
+    }
+    return false
   }
 
   /** Unwraps both ways to write "this type or null". */

@@ -1,6 +1,7 @@
 // Converts a validator to JSON Schema, by the interface Standard JSON Schema.
 
 import { isNonArrayObject } from '../../protocol/base/plain-data.ts'
+import { isSecretSchema } from '../../protocol/descriptions/fields.ts'
 import { isPromise, type StandardSchema } from './standard-schema.ts'
 
 interface Convertible {
@@ -43,6 +44,7 @@ function withNotes(input: unknown, output: unknown, depth = 4): unknown {
   if (!isNonArrayObject(input) || !isNonArrayObject(output) || depth === 0) return input
   const result: Record<string, unknown> = { ...input }
   for (const name of NOTES) if (name in output) result[name] ??= Reflect.get(output, name)
+  if (isSecretSchema(output) && !isSecretSchema(input)) Object.assign(result, { writeOnly: true })
 
   for (const name of NESTING) {
     const inner = result[name]

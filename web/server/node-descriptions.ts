@@ -1,38 +1,44 @@
-// The descriptions of all nodes. The server asks its peers only once a page needs them.
+// The descriptions of all nodes. The server asks for them from its start, because it has to know
+// the secrets of a node that is gone when the first page opens.
 
+import { RecentMap } from '../../protocol/base/recent-map.ts'
 import type { Description } from '../../protocol/descriptions/descriptions.ts'
+import { readField } from '../../protocol/descriptions/fields.ts'
 import { decodeDescription } from '../../protocol/descriptions/reading.ts'
 import { type Lyre, UsageError } from '../../src/index.ts'
 import { type DescriptionWatch, describerOf, watchDescriptions } from '../../src/libraries/kit.ts'
 import { listMaps } from '../../src/libraries/maps/index.ts'
-import type { DescriptionRow } from '../shared/operations.ts'
+import type { DescriptionRow, SettingKey } from '../shared/operations.ts'
+import { hasSecret } from '../shared/secrets.ts'
 import { adviceOn } from './form-advice.ts'
 
 /** The most characters of JSON that a page gets. Further nodes keep their fields for JSON. */
 const ROWS_LENGTH_MAX = 800_000
+const SECRETS_MAX = 1_024
 
 export class NodeDescriptions {
   readonly #lyre: Lyre
+  readonly #onChange: (uuid: string) => void
   readonly #texts = new WeakMap<Description, string>()
   readonly #advice = new WeakMap<Description, string[]>()
+  readonly #secrets = new RecentMap<string, SettingKey>(SECRETS_MAX)
   #rows: DescriptionRow[] = []
   #watch: DescriptionWatch | undefined
   #own: { readonly message: Uint8Array; readonly description: Description } | undefined
 
-  constructor(lyre: Lyre) {
+  /** @param onChange called with the uuid of a peer whose description has changed. */
+  constructor(lyre: Lyre, onChange: (uuid: string) => void = () => {}) {
     this.#lyre = lyre
+    this.#onChange = onChange
+    this.#beginWatching()
+    for (const { uuid } of lyre.peers()) this.#noteSecrets(this.get(uuid))
   }
 
   /**
    * The description of a peer or of the server's node. It stays the same object until it changes.
    */
   get(uuid: string): Description | undefined {
-    try {
-      this.#watch ??= watchDescriptions(this.#lyre)
-    } catch (error) {
-      // The node can join no more groups, which the overview reports for its other lists.
-      if (!(error instanceof UsageError)) throw error
-    }
+    this.#beginWatching()
     return uuid === this.#lyre.uuid ? this.#ownDescription() : this.#watch?.get(uuid)
   }
 
@@ -62,6 +68,11 @@ export class NodeDescriptions {
     return this.#rows
   }
 
+  /** See `Overview.secrets`. */
+  secrets(): SettingKey[] {
+    return [...this.#secrets.values()]
+  }
+
   /** See `Overview.formless`. */
   formless(): Record<string, string[]> {
     const byNode: Record<string, string[]> = {}
@@ -89,10 +100,29 @@ export class NodeDescriptions {
     this.#watch?.close()
   }
 
+  #beginWatching(): void {
+    try {
+      this.#watch ??= watchDescriptions(this.#lyre, ({ uuid }) => {
+        this.#noteSecrets(this.get(uuid))
+        this.#onChange(uuid)
+      })
+    } catch (error) {
+      // The node can join no more groups, which the overview reports for its other lists.
+      if (!(error instanceof UsageError)) throw error
+    }
+  }
+
   #ownDescription(): Description | undefined {
     const message = describerOf(this.#lyre)?.message()
-    if (message !== undefined && message !== this.#own?.message)
+    if (message !== undefined && message !== this.#own?.message) {
       this.#own = { message, description: decodeDescription([message]) }
+      this.#noteSecrets(this.#own.description)
+    }
     return this.#own?.description
+  }
+
+  #noteSecrets(description: Description | undefined): void {
+    for (const { map, key, schema } of description?.settings ?? [])
+      if (hasSecret(readField(schema))) this.#secrets.set(`${map}*${key}`, { map, key })
   }
 }

@@ -5,7 +5,7 @@ import { compareTexts } from '../../src/base/sort-order.ts'
 import type { Lyre } from '../../src/index.ts'
 import { Rights } from '../../src/node/devices/rights.ts'
 import type { ArchiveRow } from '../shared/feeds.ts'
-import type { DescriptionRow, Overview, ServiceRow } from '../shared/operations.ts'
+import type { DescriptionRow, ServiceRow, SettingKey, SettingRight } from '../shared/operations.ts'
 
 export function mayTab(lyre: Lyre, action: 'call' | 'write', subject: string): boolean {
   const rights = Rights.of(lyre)
@@ -16,10 +16,14 @@ export function mayTab(lyre: Lyre, action: 'call' | 'write', subject: string): b
   )
 }
 
-export function settingsOf(lyre: Lyre, rows: readonly DescriptionRow[]): Overview['settings'] {
+export function settingsOf(lyre: Lyre, rows: readonly DescriptionRow[]): SettingRight[] {
   const keys = rows.flatMap(({ settings }) => settings).filter(({ key }) => !key.includes('*'))
   const distinct = new Map(keys.map((setting) => [`${setting.map}*${setting.key}`, setting]))
-  return Array.from(distinct.values(), ({ map, key }) => ({
+  return withRights(lyre, [...distinct.values()])
+}
+
+export function withRights(lyre: Lyre, keys: readonly SettingKey[]): SettingRight[] {
+  return keys.map(({ map, key }) => ({
     map,
     key,
     isAllowed: mayTab(lyre, 'write', `${map}/${key}`),

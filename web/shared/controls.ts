@@ -31,6 +31,7 @@ export interface Control {
   readonly description?: string | undefined
   readonly unit?: string | undefined
   readonly input: ControlInput
+  readonly isSecret?: boolean | undefined
   /** The whole of a text or a list, of which a row may have only a part. */
   readonly value?: unknown
   /** `SERVICE.METHOD`. */

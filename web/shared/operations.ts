@@ -73,6 +73,17 @@ export interface DescriptionRow extends Omit<Description, 'values'> {
   readonly nodes: readonly string[]
 }
 
+/** A key of a map, or a pattern. */
+export interface SettingKey {
+  readonly map: string
+  readonly key: string
+}
+
+export interface SettingRight extends SettingKey {
+  /** Whether a tab may write it. */
+  readonly isAllowed: boolean
+}
+
 /**
  * The data of the Operate view. The reply to `{ overview: true }` has only changed fields. A string
  * says why a list is unavailable.
@@ -84,12 +95,10 @@ export interface Overview {
   readonly feeds: readonly FeedRow[] | string
   readonly maps: readonly PeerMap[]
   readonly descriptions: readonly DescriptionRow[]
-  /** The declared keys, each once and without patterns, and whether a tab may write them. */
-  readonly settings: readonly {
-    readonly map: string
-    readonly key: string
-    readonly isAllowed: boolean
-  }[]
+  /** The declared keys, each once and without patterns. */
+  readonly settings: readonly SettingRight[]
+  /** The keys and patterns that have a secret, also those of programs that are gone. */
+  readonly secrets: readonly SettingRight[]
   /** The methods that a tab may not call, as `SERVICE.METHOD`. */
   readonly forbidden: readonly string[]
   /** By uuid: why validators of a node give no form or control, and what to do. */

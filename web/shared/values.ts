@@ -39,6 +39,8 @@ export interface ValueRow extends Format {
   readonly isNumber?: true | undefined
   /** Whether the value is `null`, and not that string. */
   readonly isNull?: true | undefined
+  /** Whether the value is a secret. Its text is then a mask, and it has no number and no line. */
+  readonly isSecret?: true | undefined
   /** What staff call the value, such as `Off` or the title of its option. */
   readonly wording?: string | undefined
   /** Missing if the present value is no number. */

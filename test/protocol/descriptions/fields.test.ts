@@ -66,3 +66,22 @@ t.test('anything else is any JSON (descriptions.md 3.3)', async (t) => {
     t.strictSame(readField(schema), { kind: 'other' })
   }
 })
+
+t.test('descriptions.md 3.5: a secret is found at any depth, and nowhere else', async (t) => {
+  const pin = z.string().meta({ format: 'password' })
+  const tree = z.object({
+    token: z.int().meta({ id: 'token', writeOnly: true }),
+    get branches() {
+      return z.array(tree)
+    },
+  })
+  for (const validator of [pin, pin.nullable().default(null), z.array(pin), pin.or(z.int()), tree])
+    t.equal(fieldOf(validator).isSecret, true)
+  for (const validator of [z.email(), z.object({ format: z.string() }), z.array(z.string())])
+    t.equal(fieldOf(validator).isSecret, undefined)
+
+  const secretsOf = ({ properties }) => properties.map(({ field }) => field.isSecret)
+  const card = z.object({ name: z.string(), pin })
+  t.strictSame(secretsOf(fieldOf(card)), [undefined, true])
+  t.strictSame(secretsOf(fieldOf(card.meta({ writeOnly: true }))), [true, true])
+})

@@ -3,9 +3,11 @@
 import type { VNode } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Control, ControlOption, ControlValue, NumberInput } from '../../shared/controls.ts'
+import { MASK } from '../../shared/secrets.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import { Checkboxes } from '../fields/checkboxes.tsx'
 import { readNumber } from '../fields/field-texts.ts'
+import { PASSWORD } from '../fields/show-secret.tsx'
 import { formatted, label, localized, type ShownFormat } from '../text-formatting.ts'
 import { SliderTouch } from './slider-touch.ts'
 
@@ -23,6 +25,8 @@ export interface InputProps {
   /** The real state. Undefined if the node has not set the value. */
   readonly row: (Pick<ValueRow, 'text' | 'number'> & ShownFormat) | undefined
   readonly isBusy: boolean
+  /** Whether the input must not give away the state. */
+  readonly isSecret: boolean
   /** Only people change a setting, so a typed entry must not undo a change that came meanwhile. */
   readonly isSetting?: boolean
   readonly send: (...args: ControlValue[]) => void
@@ -33,14 +37,19 @@ export function Input(props: InputProps): VNode {
   switch (input.kind) {
     case 'switch':
       // A switch could show neither position for an unknown state.
-      if (props.row?.number === undefined) return <Choice {...props} options={OFF_AND_ON} />
+      if (props.isSecret || props.row?.number === undefined)
+        return <Choice {...props} options={OFF_AND_ON} />
       return <Switch {...props} />
     case 'choice':
       return <Choice {...props} options={input.options} />
     case 'checks':
       return <Checks {...props} options={input.options} />
     case 'slider':
-      return <Slider {...props} range={input} />
+      return props.isSecret ? (
+        <Entry {...props} range={input} />
+      ) : (
+        <Slider {...props} range={input} />
+      )
     case 'number':
       return <Entry {...props} range={input} />
     case 'text':
@@ -66,7 +75,8 @@ function Caption({
 }
 
 /** Null is a choice for a setting, and a missing reading for a device. */
-function stateOf({ row, isSetting }: InputProps): string {
+function stateOf({ row, isSetting, isSecret }: InputProps): string {
+  if (isSecret && row !== undefined) return MASK
   if (isSetting && row?.isNull) return 'None'
   return row === undefined || row.isNull ? 'unknown' : formatted(row.text, row).join(' ').trim()
 }
@@ -90,7 +100,9 @@ function Switch({ control, row, send }: InputProps): VNode {
 
 function Choice(props: InputProps & { readonly options: readonly ControlOption[] }): VNode {
   const { control, row, options, send } = props
-  const current = options.findIndex(({ value }) => String(value) === row?.text)
+  const current = props.isSecret
+    ? -1
+    : options.findIndex(({ value }) => String(value) === row?.text)
   const [shown, setDraft] = useDraft(current, props.isBusy)
   const titles = options.map(({ title, value }) => {
     const format = { ...control, isNumber: typeof value === 'number' }
@@ -148,7 +160,7 @@ function Checks(props: InputProps & { readonly options: readonly ControlOption[]
   }
   return (
     <>
-      <Caption control={control} state={real ? '' : 'unknown'} />
+      <Caption control={control} state={props.isSecret ? MASK : real ? '' : 'unknown'} />
       <Checkboxes options={options} chosen={shown} onChange={choose} />
     </>
   )
@@ -198,9 +210,10 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
 
 /** A field for a string, or for a number if it has a range. `type=number` reads 21,5 as 215. */
 function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
-  const { control, range, send } = props
+  const { control, range, isSecret, send } = props
   const whole = wholeTextOf(props)
   const present = range && whole ? localized(whole) : whole
+  const untouched = isSecret ? undefined : present
   const [typed, setTyped] = useState<string>()
   // What was sent stays in the field until the device has it, so that a typo can be corrected.
   const [sent, setSent] = useState<string>()
@@ -228,8 +241,9 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
     }
 
     setSent(typed)
+    if (isSecret) setTyped(undefined)
     if (range === undefined) {
-      const text = typed ?? present
+      const text = typed ?? untouched
       if (text !== undefined) send(text)
       return
     }
@@ -245,7 +259,7 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
   }
 
   const { min, max } = range ?? {}
-  const Field = (present?.includes('\n') ? 'textarea' : 'input') as 'input'
+  const Field = (untouched?.includes('\n') ? 'textarea' : 'input') as 'input'
   const limits = [
     min !== undefined && `from ${localized(min)}`,
     max !== undefined && `up to ${localized(max)}`,
@@ -256,12 +270,13 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
       <form class="beside" onSubmit={submit}>
         <Field
           aria-label={label(control.title)}
-          value={typed ?? present ?? ''}
+          {...(isSecret && PASSWORD)}
+          value={typed ?? untouched ?? ''}
           placeholder={limits.filter(Boolean).join(' ')}
           inputMode={(min ?? -1) >= 0 ? 'decimal' : 'text'}
           onInput={({ currentTarget }) => {
             currentTarget.setCustomValidity('')
-            setTyped(currentTarget.value === present ? undefined : currentTarget.value)
+            setTyped(currentTarget.value === untouched ? undefined : currentTarget.value)
           }}
         />
         <button type="submit">Set</button>

@@ -87,6 +87,7 @@ function ControlRow(props: ControlProps): VNode {
           control={control}
           row={row}
           isBusy={isBusy}
+          isSecret={Boolean(control.isSecret || row?.isSecret)}
           send={(...args) =>
             target &&
             void calls.send({ node, ...target, startBy: startDeadline(pageState) }, args, renew)

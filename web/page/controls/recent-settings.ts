@@ -17,9 +17,9 @@ export interface ShownSetting extends Setting {
   readonly hasProgram: boolean
 }
 
-export function presentSettings({ settings, descriptions }: Overview): ShownSetting[] {
-  return [...groupBy(settings, ({ map }) => map)].flatMap(([map, keys]) => {
-    const declared = new DeclaredSettings(map, descriptions)
+export function presentSettings(overview: Overview): ShownSetting[] {
+  return [...groupBy(overview.settings, ({ map }) => map)].flatMap(([map, keys]) => {
+    const declared = new DeclaredSettings(map, overview)
     return keys.map(({ key, isAllowed }) => ({
       ...declared.get(key)!,
       map,

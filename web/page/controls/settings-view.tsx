@@ -7,6 +7,8 @@ import type { MapCopy } from '../../client/map-replica.ts'
 import { inputOf } from '../../shared/control-kinds.ts'
 import type { ControlValue } from '../../shared/controls.ts'
 import type { Overview } from '../../shared/operations.ts'
+import { MASK } from '../../shared/secrets.ts'
+import { ShowSecret, useShownSecret } from '../fields/show-secret.tsx'
 import { groupBy } from '../group-by.ts'
 import { isQuiet } from '../node-conditions.ts'
 import { useCopy, useRefused } from '../operations/map-hooks.ts'
@@ -59,7 +61,7 @@ function Settings(props: SettingsProps): VNode {
   const [isLong, setIsLong] = useState(false)
   const present = useMemo(
     () => presentSettings(overview),
-    [overview.settings, overview.descriptions],
+    [overview.settings, overview.descriptions, overview.secrets],
   )
   const found = recent
     .update(present, viewModel)
@@ -164,7 +166,11 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
   const outcome = saves.outcomeOf(property, version)
   const isBusy = outcome?.kind === 'waiting'
   const obstacle = obstacleOf(props)
-  const input = inputOf(field)
+  const [shownSecret, toggleSecret] = useShownSecret()
+  const mayShow = field.isSecret && obstacle === undefined && value !== undefined
+  const isSecret = Boolean(field.isSecret) && !(mayShow && shownSecret === id)
+  // Checkboxes could not hide their state.
+  const input = isSecret && field.kind === 'other' ? undefined : inputOf(field)
   const { unit, description } = field
   const number = ['number', 'boolean'].includes(typeof value) ? Number(value) : undefined
   const isNumber = typeof value === 'number'
@@ -186,6 +192,7 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
                 : { text: String(value), number, isNumber, isNull: value === null, unit }
             }
             isBusy={isBusy}
+            isSecret={isSecret}
             isSetting
             send={send}
           />
@@ -198,7 +205,9 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
       {description && <small>{plain(description, 255)}</small>}
       <small class="progress">
         <span aria-live="polite">
-          {canUndo ? `Was ${wordsOf(former, field)}` : (obstacle ?? (isBusy && outcome.text))}
+          {canUndo
+            ? `Was ${isSecret ? MASK : wordsOf(former, field)}`
+            : (obstacle ?? (isBusy && outcome.text))}
         </span>
         {canUndo && (
           <button
@@ -209,6 +218,9 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
           >
             Undo
           </button>
+        )}
+        {mayShow && input && (
+          <ShowSecret title={label(title)} isShown={!isSecret} toggle={() => toggleSecret(id)} />
         )}
       </small>
       {outcome?.kind === 'failed' && <p role="alert">{plain(outcome.text, 500)}</p>}

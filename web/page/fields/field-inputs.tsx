@@ -2,9 +2,11 @@
 
 import type { VNode } from 'preact'
 import type { ControlValue } from '../../shared/controls.ts'
+import { MASK } from '../../shared/secrets.ts'
 import { label, plain, titleOf } from '../text-formatting.ts'
 import { Checkboxes } from './checkboxes.tsx'
 import { choicesOf, type Filled, type Input, isCheckbox, rangeOf } from './field-texts.ts'
+import { PASSWORD } from './show-secret.tsx'
 
 interface CommonProps {
   /** Unique on the page. */
@@ -25,7 +27,7 @@ export function FieldInputs({
   ...props
 }: CommonProps & { readonly filled: Filled }): VNode {
   const { field, inputs } = filled
-  if (field.kind === 'other' && field.options) {
+  if (field.kind === 'other' && field.options && !field.isSecret) {
     const chosen = listIn(inputs[0]!.text)
     return (
       <fieldset class="form-field">
@@ -74,7 +76,7 @@ function LabelledInput(props: InputProps): VNode {
   const notes = [
     field.description,
     (field.kind === 'number' && rangeOf(field)) || field.unit,
-    field.kind === 'string' && field.format,
+    field.kind === 'string' && field.format !== 'password' && field.format,
     field.kind === 'other' && 'JSON or text',
     (field.isOptional || field.isNullable) && !isCheckbox(field) && 'optional',
   ]
@@ -96,10 +98,13 @@ function LabelledInput(props: InputProps): VNode {
 }
 
 function BareInput({ id, input, showsMistakes, isMultiline, onEdit }: InputProps): VNode {
-  const { name, field, text, mistake } = input
+  const { name, field, isMasked, mistake } = input
+  const text = isMasked ? '' : input.text
+  // A box could not hide its state.
+  const hasBox = isCheckbox(field) && !field.isSecret
   const take = (event: Event): void => {
     const { value, checked } = event.currentTarget as HTMLInputElement
-    const entered = isCheckbox(field) ? String(checked) : value
+    const entered = hasBox ? String(checked) : value
     if (entered !== text) onEdit(name, entered)
   }
   const common = {
@@ -108,13 +113,14 @@ function BareInput({ id, input, showsMistakes, isMultiline, onEdit }: InputProps
     'aria-describedby': `${id}-notes`,
     'aria-invalid': showsMistakes && mistake !== undefined,
   }
-  if (isCheckbox(field)) return <input {...common} type="checkbox" checked={text === 'true'} />
+  if (hasBox) return <input {...common} type="checkbox" checked={text === 'true'} />
 
   const choices = choicesOf(field)
   if (choices !== undefined) {
+    const blank = field.isOptional || field.isNullable ? 'None' : 'Choose…'
     return (
       <select {...common} value={mistake ? '' : text} onChange={take}>
-        <option value="">{field.isOptional || field.isNullable ? 'None' : 'Choose…'}</option>
+        <option value="">{isMasked ? MASK : blank}</option>
         {choices.map(({ value, title }, index) => (
           <option key={index} value={JSON.stringify(value)}>
             {label(titleOf({ value, title }))}
@@ -124,6 +130,8 @@ function BareInput({ id, input, showsMistakes, isMultiline, onEdit }: InputProps
     )
   }
 
+  if (field.isSecret)
+    return <input {...common} {...PASSWORD} value={text} placeholder={isMasked ? MASK : ''} />
   // An input would remove the line breaks.
   if (isMultiline || text.includes('\n')) return <textarea {...common} rows={4} value={text} />
   // The number pad of an iPhone has no minus.

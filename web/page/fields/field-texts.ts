@@ -1,6 +1,7 @@
 // Converts between values and the texts of their inputs, and says in plain words what is wrong.
 
 import type { Choice, Field, NumberField } from '../../../protocol/descriptions/fields.ts'
+import { MASK } from '../../shared/secrets.ts'
 import { counted, localized, titleOf } from '../text-formatting.ts'
 import { decimalOf, jsonWordOf, questionAbout } from './number-texts.ts'
 
@@ -13,6 +14,8 @@ export interface Input extends Reading {
   readonly field: Field
   /** For a choice and a boolean, the JSON of the value. */
   readonly text: string
+  /** Whether the text is a secret that the user has not entered. */
+  readonly isMasked: boolean
 }
 
 interface Reading {
@@ -88,6 +91,7 @@ export function rangeOf({ min, max, excludesMin, excludesMax, unit = '' }: Numbe
 
 /** A value in the words of its field, such as `45 min`. Undefined if it has another type. */
 export function formatValue(field: Field, value: unknown): string | undefined {
+  if (field.isSecret) return MASK
   if (value === null && field.isNullable) return 'None'
   if (field.kind === 'object') {
     const texts = [...propertiesOf(value)].map(([name, each]) => {
@@ -121,8 +125,9 @@ function inputOf(name: string, field: Field, edits: Edits, present: unknown): In
   // Null, the empty string and a missing property all look empty, and must not become each other.
   const isEmpty = present === null ? field.isNullable : present === '' && field.kind === 'string'
   const mayBeEmpty = field.isOptional || field.isNullable
-  if (isEmpty && mayBeEmpty && !edits.has(name)) return { name, field, text, value: present }
-  return { name, field, text, ...read(field, text) }
+  const input = { name, field, text, isMasked: !!field.isSecret && text !== '' && !edits.has(name) }
+  if (isEmpty && mayBeEmpty && !edits.has(name)) return { ...input, value: present }
+  return { ...input, ...read(field, text) }
 }
 
 function textOf(field: Field, value: unknown): string {

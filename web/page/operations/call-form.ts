@@ -1,6 +1,7 @@
 // What a user has chosen and typed for the next call.
 
 import type { Invocation, ServiceNode, ServiceRow } from '../../shared/operations.ts'
+import { hasSecret, MASK } from '../../shared/secrets.ts'
 import { jsonWordOf, questionAbout } from '../fields/number-texts.ts'
 import { inOrder } from '../text-formatting.ts'
 import type { DescribedArguments } from './described-arguments.ts'
@@ -50,6 +51,12 @@ export class CallForm {
     const words = this.described?.filled.map(({ word }) => word ?? '') ?? this.args.map(jsonWordOf)
     const args = words.slice(0, words.findLastIndex((word) => word !== '') + 1)
     return { service, method, node: node?.uuid, args }
+  }
+
+  /** The arguments of the request for the list of calls, without their secrets. */
+  get shownArgs(): string[] {
+    const { fields = [] } = this.described ?? {}
+    return this.request.args.map((word, index) => (hasSecret(fields[index]) ? MASK : word))
   }
 
   /**

@@ -3,7 +3,7 @@
 import type { CallError } from '../../../src/libraries/services/errors.ts'
 import type { CallReply, Invocation, ShownValue } from '../../shared/operations.ts'
 import type { PageState } from '../page-state.ts'
-import type { CallRequest } from './call-form.ts'
+import type { CallForm, CallRequest } from './call-form.ts'
 import { redrawWhenOverdue, startDeadline } from './start-deadline.ts'
 
 const ENDED_MAX = 5
@@ -14,6 +14,7 @@ const DOUBLE_TAP_MS = 700
 export interface LoggedCall {
   readonly id: number
   readonly request: CallRequest
+  readonly shownArgs: readonly string[]
   /** The name of the called node. Undefined if any node may take the call. */
   readonly nodeName: string | undefined
   /** The wall-clock time at which the call was made. */
@@ -66,7 +67,7 @@ export class CallLog {
     return JSON.stringify(request) === this.#last.json ? this.#last.doubts : []
   }
 
-  async call(request: CallRequest, nodeName: string | undefined): Promise<void> {
+  async call({ request, shownArgs, node }: CallForm): Promise<void> {
     if (this.isBusyWith(request)) return
     const id = ++this.#count
     const startBy = startDeadline(this.#pageState)
@@ -76,7 +77,8 @@ export class CallLog {
     const call: LoggedCall = {
       id,
       request,
-      nodeName,
+      shownArgs,
+      nodeName: node?.name,
       at: Date.now(),
       startBy,
       state: 'waiting',

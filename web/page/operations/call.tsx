@@ -43,7 +43,7 @@ export function Call(props: {
       <div class="spread">
         <code>
           <Name of={`${request.service}.${request.method}`} />(
-          <bdi>{plain(request.args.join(', '), 200)}</bdi>)
+          <bdi>{plain(call.shownArgs.join(', '), 200)}</bdi>)
         </code>
         <span role="status">
           <Tag kind={state === 'done' ? 'good' : kind}>{state}</Tag>

@@ -124,7 +124,8 @@ export function useEditor(map: EditedMap): Editor {
   const take = (row: Row): void => {
     const { key, value, expiresInMs } = row
     const expires = expiresInMs === undefined ? '' : `${Math.ceil(expiresInMs / 1_000)}s`
-    const text = typeof value === 'number' ? localized(value) : textOf(value)
+    const json = typeof value === 'number' ? localized(value) : textOf(value)
+    const text = settings.isSecret(key) ? '' : json
     const versions = new Map([[key, seenVersion(copy, key)]])
     replace({ key, text, edits: new Map(), expires, taken: { ...row }, versions })
   }
@@ -153,7 +154,8 @@ function changeOf({ copy, stranded, settings }: EditedMap, draft: Draft): Change
   const row = previous ?? (key === draft.taken?.key ? draft.taken : undefined)
   const present = row === undefined ? setting?.default : row.value
   const hasInputs =
-    setting !== undefined && (setting.field.kind !== 'other' || setting.field.options)
+    setting !== undefined &&
+    (setting.field.kind !== 'other' || setting.field.options || settings.isSecret(key))
   return {
     draft,
     key,

@@ -2,7 +2,9 @@
 
 import type { ComponentChildren, VNode } from 'preact'
 import { formatCompactAge } from '../../../src/base/durations.ts'
+import { hasSecret, MASK } from '../../shared/secrets.ts'
 import { fill, formatValue, hasMistake } from '../fields/field-texts.ts'
+import { ShowSecret } from '../fields/show-secret.tsx'
 import { counted, dayTime, label, plain } from '../text-formatting.ts'
 import { Name } from './list-components.tsx'
 import { type Editor, type Row, textOf } from './map-editor.ts'
@@ -16,6 +18,9 @@ interface RowProps {
   readonly actions: Editor | undefined
   /** The keys whose values a holder ignores. */
   readonly refused: readonly string[]
+  /** The key whose secrets are shown. */
+  readonly shownKey: string | undefined
+  readonly toggleSecret: (key: string) => void
   readonly isStranded?: boolean
   readonly children?: ComponentChildren
 }
@@ -53,6 +58,13 @@ export function MapRow(props: RowProps): VNode {
       </div>
       {actions && (
         <span class="tags">
+          {value !== undefined && settings.mayShow(key) && (
+            <ShowSecret
+              title={name}
+              isShown={key === props.shownKey}
+              toggle={() => props.toggleSecret(key)}
+            />
+          )}
           <button type="button" aria-label={`Change ${name}`} onClick={() => actions.take(row)}>
             Change
           </button>
@@ -70,7 +82,7 @@ export function MapRow(props: RowProps): VNode {
 
 function Value({ row: { key, value, writer }, settings, refused }: RowProps): VNode {
   const field = settings.get(key)?.field ?? { kind: 'other' }
-  const words = formatValue(field, value)
+  const words = formatValue(field, value) ?? (hasSecret(field) ? MASK : undefined)
   const json = value instanceof Uint8Array ? counted(value.length, 'byte') : textOf(value)
   const text = <bdi>{plain(words ?? json, SHOWN_LENGTH_MAX)}</bdi>
   const isInvalid =

@@ -5,8 +5,9 @@ import { render, type VNode } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
-import type { DescriptionRow } from '../../shared/operations.ts'
+import { hasSecret } from '../../shared/secrets.ts'
 import { formatValue } from '../fields/field-texts.ts'
+import { useShownSecret } from '../fields/show-secret.tsx'
 import type { PageState } from '../page-state.ts'
 import { counted, inOrder, plain } from '../text-formatting.ts'
 import { numberOf, Search } from './list-components.tsx'
@@ -14,17 +15,16 @@ import { type Row, textOf, useEditor } from './map-editor.ts'
 import { EntryForm } from './map-form.tsx'
 import { useCopy, useRefused } from './map-hooks.ts'
 import { MapRow } from './map-row.tsx'
-import { DeclaredSettings } from './map-settings.ts'
+import { type Declarations, DeclaredSettings } from './map-settings.ts'
 
 const SHORT_LIST = 8
 const MORE_ROWS = 50
 
 /** Which map the view shows. */
-interface ViewProps {
+interface ViewProps extends Declarations {
   readonly name: string
   readonly pageState: PageState
   readonly canAct: boolean
-  readonly descriptions: readonly DescriptionRow[]
 }
 
 /** Draws the view into an element, or removes it if there are no props. */
@@ -52,12 +52,16 @@ function useStranded(copy: MapCopy): readonly MapEntry[] {
   return entries
 }
 
-function OpenMap({ name, pageState, canAct, descriptions }: ViewProps): VNode {
+function OpenMap({ name, pageState, canAct, descriptions, secrets }: ViewProps): VNode {
   const { copy, version, error } = useCopy(pageState, name)
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(SHORT_LIST)
   const stranded = useStranded(copy)
-  const settings = useMemo(() => new DeclaredSettings(name, descriptions), [name, descriptions])
+  const [shownKey, toggleSecret] = useShownSecret()
+  const settings = useMemo(
+    () => new DeclaredSettings(name, { descriptions, secrets }, shownKey),
+    [name, descriptions, secrets, shownKey],
+  )
   const refused = useRefused(copy, settings.keys)
   const editor = useEditor({ pageState, copy, stranded, settings })
 
@@ -78,7 +82,7 @@ function OpenMap({ name, pageState, canAct, descriptions }: ViewProps): VNode {
   const isTaken = editor.filled && editor.draft.taken?.key === editor.key
   const edited = isTaken ? rows.find(({ key }) => key === editor.key) : undefined
   const form = <EntryForm map={name} editor={editor} settings={settings} isInRow={!!edited} />
-  const common = { settings, refused, actions: canAct ? editor : undefined }
+  const common = { settings, refused, shownKey, toggleSecret, actions: canAct ? editor : undefined }
 
   return (
     <>
@@ -131,14 +135,14 @@ function keysOf(copy: MapCopy, settings: DeclaredSettings): string[] {
   return [...new Set([...declared, ...copy.keys().sort(inOrder)])]
 }
 
-/** What the row of a key shows, and the JSON of its value. */
+/** What the row of a key shows, and the JSON of its value. A search must not confirm a secret. */
 function searchedTextOf(copy: MapCopy, settings: DeclaredSettings, key: string): string {
   const { value, writer } = rowOf(copy, settings, key) ?? {}
   const field = settings.get(key)?.field
   return [
     settings.titleOf(key),
     key,
-    textOf(value),
+    hasSecret(field) ? '' : textOf(value),
     field && formatValue(field, value),
     writer,
   ].join(' ')

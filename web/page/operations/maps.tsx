@@ -35,8 +35,8 @@ function MapCard({ row, pageState, viewModel }: PaneProps & { readonly row: Peer
     setState((now) => (now === 'closed' ? now : view === undefined ? 'failed' : 'open'))
   }
 
-  const { descriptions = [] } = operatorOf(pageState).overview ?? {}
-  const props = { name: row.name, pageState, canAct: viewModel.canAct, descriptions }
+  const { descriptions = [], secrets = [] } = operatorOf(pageState).overview ?? {}
+  const props = { name: row.name, pageState, canAct: viewModel.canAct, descriptions, secrets }
   useLayoutEffect(() => view?.draw(place.current!, state === 'open' ? props : undefined))
   useLayoutEffect(() => {
     const element = place.current!

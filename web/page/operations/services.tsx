@@ -71,7 +71,7 @@ function Caller({ pageState, rows, operator }: CallerProps): VNode {
     if (!isReady()) return
     if (form.described) form.described.showsMistakes = true
     if (form.described?.filled.some(hasMistake)) operator.update()
-    else void log.call(form.request, form.node?.name)
+    else void log.call(form)
   }
 
   return (

@@ -32,6 +32,7 @@ const OPTIONAL_FIELDS = {
   step: undefined,
   isNumber: undefined,
   isNull: undefined,
+  isSecret: undefined,
   wording: undefined,
 }
 

@@ -21,7 +21,7 @@ import type {
   ServiceRow,
 } from '../../shared/operations.ts'
 import type { NodeDescriptions } from '../node-descriptions.ts'
-import { forbiddenOf, settingsOf } from '../tab-rights.ts'
+import { forbiddenOf, settingsOf, withRights } from '../tab-rights.ts'
 import { TAIL_READER } from './feed-tails.ts'
 import { fitsArchive } from './zip-archive.ts'
 
@@ -67,6 +67,7 @@ export class Overviews {
       maps: listMaps(lyre),
       descriptions,
       settings: settingsOf(lyre, descriptions),
+      secrets: withRights(lyre, this.#descriptions.secrets()),
       forbidden: typeof services === 'string' ? [] : forbiddenOf(lyre, services),
       formless: this.#descriptions.formless(),
       isEarly: this.#search !== 'ended',

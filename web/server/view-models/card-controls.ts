@@ -4,7 +4,6 @@ import type { Lyre } from '../../../src/index.ts'
 import { listsOf } from '../../../src/libraries/kit.ts'
 import type { Control } from '../../shared/controls.ts'
 import type { ServiceRow } from '../../shared/operations.ts'
-import { NodeDescriptions } from '../node-descriptions.ts'
 import { servicesOf } from '../operations/overview.ts'
 import { mayTab } from '../tab-rights.ts'
 import { controlOfField, type DeclaredControl } from './control-reading.ts'
@@ -21,31 +20,19 @@ const VALUE_LENGTH_MAX = 4_096
 export class CardControls {
   readonly #lyre: Lyre
   readonly #table: ValueTable
-  readonly #descriptions: NodeDescriptions
   #last: { readonly at: number; readonly controls: Control[] } | undefined
 
   constructor(lyre: Lyre, table: ValueTable) {
     this.#lyre = lyre
     this.#table = table
-    this.#descriptions = new NodeDescriptions(lyre)
   }
 
-  /** Also gives the table the latest descriptions, for the units and titles of its rows. */
   get(now: number): Control[] {
     if (this.#last !== undefined && now - this.#last.at < FRESH_MS) return this.#last.controls
-    for (const { uuid } of [this.#lyre, ...this.#lyre.peers()]) {
-      const description = this.#descriptions.get(uuid)
-      if (description?.values.length) this.#table.describe(uuid, description)
-    }
-
     const services = listsOf(this.#lyre).peek(() => servicesOf(this.#lyre))
     const controls = this.#table.nodes().flatMap((node) => this.#controlsOf(node, services))
     this.#last = { at: now, controls }
     return controls
-  }
-
-  close(): void {
-    this.#descriptions.close()
   }
 
   #controlsOf(node: string, services: readonly ServiceRow[]): Control[] {
@@ -75,6 +62,7 @@ export class CardControls {
   }
 
   #valueOf(node: string, key: string): unknown {
+    if (this.#table.hasSecret(node, key)) return undefined
     const lyre = this.#lyre
     const found =
       node === lyre.uuid

@@ -16,13 +16,14 @@ export interface DeclaredControl {
   readonly description?: string | undefined
   readonly unit: string | undefined
   readonly input: ControlInput
+  readonly isSecret?: boolean | undefined
 }
 
 export function controlOfField(field: Field | undefined): DeclaredControl | undefined {
   if (field?.call === undefined) return undefined
   const input = inputOf(field)
-  const { call, title, description, unit } = field
-  return input && { call, title, description, unit, input }
+  const { call, title, description, unit, isSecret } = field
+  return input && { call, title, description, unit, input, isSecret }
 }
 
 /** An invalid hint gives no control, as in Home Assistant. */

@@ -19,6 +19,7 @@ import { Rights } from '../../../src/node/devices/rights.ts'
 import { listen } from '../../../src/node/reporting/library-listeners.ts'
 import { listenToOwnValues } from '../../../src/node/values/own-value-listeners.ts'
 import { isObserver } from '../../../src/visitors/visitor-headers.ts'
+import { MASK } from '../../shared/secrets.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {
   BARS,
@@ -32,6 +33,7 @@ import {
   type ViewProblem,
   type ViewQuery,
 } from '../../shared/view-model.ts'
+import { NodeDescriptions } from '../node-descriptions.ts'
 import { servicesOf } from '../operations/overview.ts'
 import { SyncMonitor } from '../sync-monitor.ts'
 import { readableArchives } from '../tab-rights.ts'
@@ -96,7 +98,7 @@ export class LiveView {
   readonly #unlistens: readonly (() => void)[]
   readonly #changes: ViewEvent[] = []
   readonly #messages: ViewEvent[] = []
-  readonly #values: ViewEvent[] = []
+  #values: (ViewEvent & { readonly key?: string })[] = []
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
   readonly #table = new ValueTable(() => this.#nodeTable.evictDeadRows())
   readonly #nodeTable: NodeTable
@@ -106,6 +108,7 @@ export class LiveView {
   readonly #elections: Elections
   readonly #statuses: Statuses
   readonly #controls: CardControls
+  readonly #descriptions: NodeDescriptions
   /** Undefined if the user or the program chooses the groups. */
   readonly #groups: GroupFollower | undefined
   readonly #missingNodeFilter = new MissingNodeFilter()
@@ -130,6 +133,7 @@ export class LiveView {
     this.#gaps = new Gaps(lyre, this.#table)
     this.#statuses = new Statuses(lyre)
     this.#controls = new CardControls(lyre, this.#table)
+    this.#descriptions = new NodeDescriptions(lyre, (uuid) => this.#describe(uuid))
     this.#groups = isObserver(lyre) ? new GroupFollower(lyre) : undefined
     this.#elections = new Elections(lyre, (update) => this.#add(update))
 
@@ -146,6 +150,7 @@ export class LiveView {
     for (const own of lyre.ownValues()) this.#takeOwnValue(own)
     for (const peer of lyre.peers()) this.#nodeTable.handleEnter(peer, now)
     for (const value of knownValues(lyre)) this.#takeValue(value)
+    for (const { uuid } of lyre.peers()) this.#describe(uuid)
     noteServers()
 
     this.#syncMonitor = new SyncMonitor(lyre)
@@ -157,7 +162,7 @@ export class LiveView {
     this.#syncMonitor.close()
     this.#elections.close()
     this.#statuses.close()
-    this.#controls.close()
+    this.#descriptions.close()
     this.#missingDevices.close()
     this.#groups?.close()
     this.#unwatchServers()
@@ -192,6 +197,7 @@ export class LiveView {
     const now = Math.ceil(clock.uptime())
     this.#gaps.noticeSleep(now)
     this.#groups?.handleQuery(query)
+    this.#describe(uuid)
 
     const nodes = this.#nodeTable.nodes(now)
     const peers = nodes.filter(({ kind, condition }) => kind !== 'host' && condition !== 'gone')
@@ -258,8 +264,19 @@ export class LiveView {
 
   #detailsOf(id: string): ViewDetails | null {
     const last = this.#nodeTable.detailsOf(id)
-    if (last === undefined) return detailsOf(this.#lyre, id)
+    if (last === undefined) return detailsOf(this.#lyre, id, this.#table)
     return { 'Last values': this.#table.rowsOf(id).map(({ key, text }) => [key, text]), ...last }
+  }
+
+  /** Gives the table the titles, units and secrets of a node's values. */
+  #describe(uuid: string): void {
+    const description = this.#descriptions.get(uuid)
+    if (!description?.values.length) return
+    this.#table.describe(uuid, description)
+    // A value can arrive before its description.
+    this.#values = this.#values.filter(
+      ({ node, key = '' }) => node !== uuid || !this.#table.hasSecret(uuid, key),
+    )
   }
 
   #handle(event: WatchedEvent): void {
@@ -282,14 +299,20 @@ export class LiveView {
 
     const isShown =
       event.type === 'value'
-        ? this.#takeValue(event) && !isDeepStrictEqual(event.value, event.previous)
+        ? this.#takeValue(event) && this.#isListed(event)
         : !('group' in event && isInternal(event.group))
-    // The values of a group vanish when the server leaves it, although no node has deleted them.
-    if (!isShown || (event.type === 'value' && this.#groups?.hasLeft(event.group))) return
+    if (!isShown) return
 
     const update = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
-    if (event.type === 'value') this.#add(update, this.#values)
+    if (event.type === 'value') this.#add({ ...update, key: event.key }, this.#values)
     else this.#add(update, update.kind === 'message' ? this.#messages : this.#changes)
+  }
+
+  /** Whether the list of events shows the change of a reading. */
+  #isListed({ peer, key, value, previous, group }: ValueEvent): boolean {
+    // The values of a group vanish when the server leaves it, although no node has deleted them.
+    if (this.#groups?.hasLeft(group)) return false
+    return !isDeepStrictEqual(value, previous) && !this.#table.hasSecret(peer.uuid, key)
   }
 
   /**
@@ -331,7 +354,7 @@ export class LiveView {
     for (const own of this.#lyre.ownValues()) this.#handleLibraryValue(own)
   }
 
-  #add(update: NewViewEvent, events: ViewEvent[] = this.#changes): void {
+  #add<Update extends NewViewEvent>(update: Update, events: ViewEvent[] = this.#changes): void {
     const at = Math.floor(this.#lyre.clock.uptime())
     const event = { id: ++this.#count, at, ...update }
     if (events.push(event) > KEPT_MAX) events.shift()
@@ -415,7 +438,7 @@ function knownServers(lyre: Lyre): Server[] {
   return listsOf(lyre).peek(() => servers(lyre))
 }
 
-function detailsOf(lyre: Lyre, uuid: string): ViewDetails | null {
+function detailsOf(lyre: Lyre, uuid: string, table: ValueTable): ViewDetails | null {
   const peer = lyre.diagnostics().peers.find((each) => each.uuid === uuid)
   const isHost = uuid === lyre.uuid
   const node = isHost ? lyre : lyre.peer(uuid)
@@ -431,7 +454,10 @@ function detailsOf(lyre: Lyre, uuid: string): ViewDetails | null {
   return {
     Values: values
       .filter(({ key }) => isReading(key))
-      .map(({ key, value }) => [key, show(value, VALUE_LENGTH_MAX)]),
+      .map(({ key, value }) => [
+        key,
+        table.hasSecret(uuid, key) ? MASK : show(value, VALUE_LENGTH_MAX),
+      ]),
     ...deviceDetails(node.device),
     Services: (services ?? []).map((name) => [name, '']),
     Groups: groupsShown('groups' in node ? node.groups : node.ownGroups()).map((name) => [

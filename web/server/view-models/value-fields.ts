@@ -4,6 +4,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Description, ValueDescription } from '../../../protocol/descriptions/descriptions.ts'
 import { type Field, readField } from '../../../protocol/descriptions/fields.ts'
 import { entryOfKey } from '../../../protocol/descriptions/reading.ts'
+import { hasSecret } from '../../shared/secrets.ts'
 
 /** As many as a node has rows. */
 const KEYS_MAX = 2_000
@@ -29,6 +30,16 @@ export class ValueFields {
   placeOf(key: string, hintPath: string): number | undefined {
     const field = this.get(key, hintPath) ?? this.get(key, '')
     return field && this.#places.get(field)
+  }
+
+  /** Whether a value or a part of it has a secret, or lies within one. */
+  isSecret(key: string, hintPath: string): boolean {
+    const whole = this.get(key, '')
+    if (hintPath === '' || whole?.isSecret) return hasSecret(whole)
+    const properties = whole?.kind === 'object' ? whole.properties : []
+    return properties.some(
+      ({ name, field }) => field.isSecret && `${hintPath}/`.startsWith(`/${name}/`),
+    )
   }
 
   /** @param hintPath empty for the value itself, or a property such as `/humidity`. */

@@ -2,6 +2,7 @@
 
 import type { Description } from '../../../protocol/descriptions/descriptions.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
+import { MASK } from '../../shared/secrets.ts'
 import {
   type Format,
   type LinePart,
@@ -60,6 +61,8 @@ interface Entry extends Series {
    * again since.
    */
   isInherited: boolean
+  /** Whether the node's previous run had declared it a secret. */
+  wasSecret: boolean
 }
 
 interface Owner {
@@ -191,6 +194,12 @@ export class ValueTable {
     }
   }
 
+  /** Whether a value of a node has a secret. */
+  hasSecret(node: string, key: string): boolean {
+    const { fields, entries } = this.#owners.get(node) ?? {}
+    return fields?.isSecret(key, '') ?? [...(entries?.get(key)?.values() ?? [])].some(isSecret)
+  }
+
   declarationsOf(node: string): Declarations {
     const { fields, hinted } = this.#ownerOf(node)
     const entries = fields === undefined && hinted.size === 0 ? [] : this.#entriesOf(node)
@@ -234,6 +243,7 @@ export class ValueTable {
     const owner = this.#ownerOf(node)
     for (const entry of entries) {
       entry.isInherited = entry.id !== 0
+      entry.wasSecret = isSecret(entry)
       entry.fixedAt = entry.points.at(-2) ?? entry.fixedAt
       entry.latest = undefined
       this.#hide(entry)
@@ -304,7 +314,7 @@ export class ValueTable {
     const parts: LinePart[] = []
     let count = 0
     for (const [id, stepMs, wanted, until = Number.POSITIVE_INFINITY] of queries) {
-      const entry = this.#rows.get(id)
+      const entry = this.#plotted(id)
       if (entry === undefined || count > REPLY_NUMBERS_MAX) continue
       const last = Math.min(until, Math.floor(now / stepMs))
       const first = Math.max(wanted, last - STEPS_MAX)
@@ -316,7 +326,12 @@ export class ValueTable {
   }
 
   points(query: PointsQuery): Point[] {
-    return pointsIn(this.#rows.get(query.row) ?? { points: [] }, query)
+    return pointsIn(this.#plotted(query.row) ?? { points: [] }, query)
+  }
+
+  #plotted(id: number): Entry | undefined {
+    const entry = this.#rows.get(id)
+    return entry && !isSecret(entry) ? entry : undefined
   }
 
   #addValue(entry: Entry, at: number, now: number): void {
@@ -453,6 +468,7 @@ function blankLine(now: number): Omit<Entry, 'owner' | 'key' | 'path' | 'reading
     id: 0,
     version: 0,
     isInherited: false,
+    wasSecret: false,
   }
 }
 
@@ -476,26 +492,37 @@ function unitOf(entry: Entry): string {
   return formatFor(entry).unit ?? ''
 }
 
+/** A secret stays one over a restart, until the new run has described its values. */
+function isSecret({ owner, key, reading, wasSecret }: Entry): boolean {
+  return owner.fields?.isSecret(key, reading.hintPath) ?? wasSecret
+}
+
 function rowOf(entry: Entry): ValueRow {
   const { id, owner, key, path, reading, setAt, points, revision } = entry
+  const place = owner.fields?.placeOf(key, reading.hintPath)
+  const common = {
+    id,
+    node: owner.node,
+    key: key + path,
+    keyLength: key.length,
+    ...(place !== undefined && { place }),
+    ...formatFor(entry),
+    setAt,
+  }
+  if (isSecret(entry)) return { ...common, text: MASK, isSecret: true }
+
   const { text, number } = reading
   const line = points.length > 0 || number !== undefined ? revision : undefined
-  const names = { node: owner.node, key: key + path, keyLength: key.length }
   const field = owner.fields?.get(key, reading.hintPath)
   const wording = wordingOf(field, text)
-  const place = owner.fields?.placeOf(key, reading.hintPath)
   return {
-    id,
-    ...names,
+    ...common,
     text,
     ...(wording && { wording }),
     ...(reading.isNumber && { isNumber: true }),
     ...(reading.isNull && { isNull: true }),
-    ...(place !== undefined && { place }),
     ...(field?.kind === 'number' && field.step && { step: field.step }),
     number,
     line,
-    ...formatFor(entry),
-    setAt,
   }
 }
