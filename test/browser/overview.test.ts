@@ -183,3 +183,21 @@ t.test('a card keeps each number on one line with its unit, beside other reading
     t.same(fits, [true, true, true], `at ${width} pixels`)
   }
 })
+
+t.test('an alarm outlasts the death of its node, and its dismissal', async (t) => {
+  const { host, ada, server, open } = await openSite(t)
+  ada.lyre.set('humidity', 71)
+  ada.lyre.report('too-humid', 'is too humid', { subject: 'ada' })
+  const page = await open(server.url)
+  const redCard = (text) => page.locator('.card.is-bad', { hasText: text }).waitFor()
+  await redCard('is too humid')
+  await ada.lyre.stop()
+  await redCard(/^ada.*is too humid \(last report\).*gone.*71/)
+
+  await page.getByRole('button', { name: 'Dismiss ada' }).click()
+  await shows(page, 'What is wrong', 'No other node')
+  host.lyre.report('mute', 'sends no reading', { subject: 'ada', severity: 'warning' })
+  await redCard(/^ada.*sends no reading/)
+  await shows(page, 'What is wrong', 'Alarmada: sends no reading')
+  t.same(await barriersOf(page), [])
+})

@@ -5,7 +5,7 @@ import * as z from 'zod'
 import { jsonSchemaOf } from '../../src/base/json-schema.ts'
 import { typedValues } from '../../src/index.ts'
 import { cardsOf } from '../../web/page/overview/cards.ts'
-import { troublesOf } from '../../web/page/overview/problems.ts'
+import { durationOf, troublesOf } from '../../web/page/overview/problems.ts'
 import { programsOf, readingsByNode } from '../../web/page/overview/programs.ts'
 import { forPeople } from '../../web/page/overview/rounding.ts'
 import { SortedTable } from '../../web/page/values/table.ts'
@@ -36,9 +36,10 @@ async function watch(t, ...names) {
     const troubles = troublesOf(viewModel, undefined)
     const programs = programsOf(viewModel, { readings: readingsByNode(table.rows.values()) })
     const { cards } = cardsOf(programs, troubles, viewModel.now)
-    return { cards, troubles, byName: Object.fromEntries(cards.map((one) => [one.name, one])) }
+    const { now } = viewModel
+    return { now, cards, troubles, byName: Object.fromEntries(cards.map((one) => [one.name, one])) }
   }
-  return { simulation, nodes, table, look }
+  return { simulation, view, nodes, table, look }
 }
 
 const titlesOf = ({ readings }) => readings.map(({ title }) => title)
@@ -126,6 +127,32 @@ t.test('an own report about a node or machine is one alarm on its card', async (
   t.same(
     cards.map(({ name }) => name),
     ['cellar', ...order],
+  )
+})
+
+t.test('a dead machine keeps its alarm, and gets a card for one after its dismissal', async (t) => {
+  const { simulation, view, nodes, look } = await watch(t, 'hall/alarm', 'store/alarm')
+  const alarmsOn = async (name, ms) =>
+    (await look(ms)).byName[name]?.troubles.flatMap(({ isAlarm, text }) => (isAlarm ? text : []))
+  nodes[0].report('too-humid', 'is too humid', { subject: 'hall' })
+  await simulation.run(3_000)
+  simulation.crash(nodes[0], { by: 'power' })
+  t.strictSame(await alarmsOn('hall', 60_000), ['is too humid (last report)'])
+
+  view.dismiss('*')
+  t.equal(await alarmsOn('hall'), undefined)
+  nodes[1].report('mute', 'is mute', { subject: 'hall', severity: 'warning' })
+  t.strictSame([await alarmsOn('hall'), await alarmsOn('store')], [['is mute'], []])
+})
+
+t.test('a missing machine says for how long, as far as the server knows', async (t) => {
+  const { simulation, nodes, look } = await watch(t, 'hall/sensor', 'store/sensor')
+  await simulation.run(600_000)
+  simulation.crash(nodes[0], { by: 'power' })
+  const { troubles, now } = await look(310_000)
+  t.strictSame(
+    troubles.map((trouble) => `${trouble.who} ${durationOf(trouble, now)}`),
+    ['cellar for at least 15 min', 'hall for 5 min'],
   )
 })
 

@@ -93,15 +93,54 @@ t.test('the problems of all nodes are listed, the worst first, until they end', 
   t.same(wrong(), ['host clean the fan'])
 })
 
-t.test('peers are asked only while a page is open', async (t) => {
-  const { simulation, host, wrong } = await watch(t)
-  const watches = t.capture(host, 'watchStatus', host.watchStatus)
-  const isAsking = () => watches.calls.some(({ returned }) => returned.list().length > 0)
-  t.notOk(isAsking())
-  wrong()
-  t.ok(isAsking())
-  await simulation.run(11_000)
-  t.notOk(isAsking())
+t.test('a report about a dismissed node is an alarm, however the node has ended', async (t) => {
+  const { simulation, view, host, ada, bob } = await watch(t)
+  bob.set('level', 1)
+  simulation.crash(ada, { by: 'power' })
+  await simulation.run(60_000)
+  const reporter = await install(simulation, 'reporter')
+  const later = new LiveView(reporter)
+  t.teardown(() => later.close())
+  await simulation.runUntil(bob.stop())
+  for (const subject of ['ada', 'bob'])
+    host.report('cold', 'is cold', { subject, severity: 'warning' })
+  await simulation.run(3_000)
+
+  for (const each of [view, later]) {
+    for (const id of ['*', 'ada']) each.dismiss(id)
+    t.strictSame(
+      troublesOf(each.viewModel({}), undefined).map(({ who, kind, isAlarm }) => [
+        who,
+        kind,
+        isAlarm,
+      ]),
+      [
+        ['ada', 'bad', true],
+        ['bob', 'bad', true],
+      ],
+    )
+  }
+})
+
+t.test('a node that dies unseen keeps its last alarm as long as its values', async (t) => {
+  const { simulation, view, ada, wrong } = await watch(t)
+  const end = ada.report('open', 'is open', { subject: 'ada' })
+  ada.report('warm', 'is too warm', { subject: 'ada' })
+  ada.report('wet', 'is wet', { subject: 'bob' })
+  await simulation.run(3_000)
+  end()
+  await simulation.run(3_000)
+  simulation.crash(ada, { by: 'power' })
+  await simulation.run(60_000)
+  const kept = ['ada is too warm (last report)', 'ada is gone, and did not say goodbye']
+  t.strictSame(wrong(), kept)
+
+  view.dismiss('*')
+  t.strictSame(wrong(), [])
+  view.restoreDismissed()
+  t.strictSame(wrong(), kept)
+  await install(simulation, 'ada')
+  t.strictSame(wrong(), [])
 })
 
 t.test('a crash that all peers report is one line, which a person can dismiss', async (t) => {
@@ -252,7 +291,7 @@ t.test('nodes have their devices, and a device without a node is wrong', async (
     ]),
   )
   t.has(Object.fromEntries(details.Device), { Name: 'door', Roles: 'doors' })
-  t.same(wrong(), ['shed is missing: no node of this device is here. It has the role sheds'])
+  t.same(wrong(), ['shed is missing: check its power, its network and its programs'])
 
   view.dismiss(missingDevices[0].id)
   t.strictSame(

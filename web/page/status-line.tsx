@@ -4,7 +4,7 @@ import type { VNode } from 'preact'
 import type { ViewModel } from '../shared/view-model.ts'
 import { operatorOf } from './operations/operations-state.ts'
 import { verdictOf } from './overview/problem-list.tsx'
-import { troublesOf } from './overview/problems.ts'
+import { durationOf, troublesOf } from './overview/problems.ts'
 import type { PaneProps } from './shared-components.tsx'
 import { CONDITIONS, counted, label, plain } from './text-formatting.ts'
 
@@ -13,6 +13,8 @@ interface Status {
   readonly text: string
   /** It stays in view if the text is cut off. */
   readonly rest?: string | undefined
+  /** How long a machine has been missing. It also stays in view. */
+  readonly duration?: string | undefined
   readonly isAlarm?: boolean
   /** The subject of the only alarm. A tap goes to its card, and else to the list. */
   readonly alarmed?: string | undefined
@@ -21,7 +23,7 @@ interface Status {
 export function StatusLine(props: PaneProps): VNode {
   const { pageState, viewModel } = props
   const { nodes, run, canAct } = viewModel
-  const { kind, text, rest, isAlarm, alarmed } = statusOf(props)
+  const { kind, text, rest, duration, isAlarm, alarmed } = statusOf(props)
   const open = (): void => {
     pageState.change({ pane: 'overview' })
     requestAnimationFrame(() => {
@@ -43,6 +45,8 @@ export function StatusLine(props: PaneProps): VNode {
           <button type="button" class="summary" onClick={open}>
             <span>{text}</span>
             {rest && <span class="count">{` · ${rest}`}</span>}
+            {/* A screen reader would announce each second. */}
+            {duration && <span class="count" aria-hidden="true">{` · ${duration}`}</span>}
           </button>
         )}
       </p>
@@ -70,7 +74,10 @@ function statusOf(props: PaneProps): Status {
   if (worst !== undefined) {
     const { kind, who, isAlarm } = worst
     const text = `${label(who)}${worst.isQuote ? ':' : ''} ${plain(worst.text, 200)}`
-    if (!isAlarm) return { kind, text: `${counted(troubles.length, 'problem')} · ${text}` }
+    if (!isAlarm) {
+      const duration = worst.machine && durationOf(worst, viewModel.now)
+      return { kind, text: `${counted(troubles.length, 'problem')} · ${text}`, duration }
+    }
     const rest = next && `${troubles.length - 1} more`
     return { kind, text, rest, isAlarm, alarmed: next?.isAlarm ? undefined : who }
   }

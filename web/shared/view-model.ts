@@ -43,6 +43,19 @@ export interface ViewDevice {
   readonly via?: string
 }
 
+/** A machine in the list of devices that has no node here. */
+export interface MissingDevice extends ViewDevice {
+  /** When the server last heard one of its nodes, or else first missed it. */
+  readonly missedAt: number
+  readonly wasSeen: boolean
+}
+
+/** A node or a machine that a report of a program is about. */
+export interface AlarmSubject {
+  readonly name: string
+  readonly machine?: ViewDevice | undefined
+}
+
 /** A node in the picture. */
 export interface ViewNode {
   readonly id: string
@@ -203,13 +216,17 @@ export interface ViewModel {
    * silent or dead nodes. None in a run.
    */
   readonly crashes?: readonly ViewProblem[]
+  /** The reports with codes of their own that dead nodes had when they died. */
+  readonly lastReports?: readonly Pick<NodeStatus, 'node' | 'problems'>[]
+  /** The subjects of such reports and of current ones that are or were nodes or machines. */
+  readonly alarmSubjects?: readonly AlarmSubject[]
   /** The file updates that have failed on running nodes. Undefined for a simulated run. */
   readonly failedUpdates?: readonly FailedUpdate[]
   /**
    * The devices in the device list that have no node here, except owners and dismissed devices.
    * Send a device's id to dismiss it.
    */
-  readonly missingDevices?: readonly ViewDevice[]
+  readonly missingDevices?: readonly MissingDevice[]
   /** The names of the dead or missing nodes and devices that users have dismissed. */
   readonly dismissed?: readonly string[]
   /** The groups whose values and offers are missing, because the server avoids their streams. */

@@ -93,10 +93,10 @@ function Heading({
   return (
     <div class="heading">
       <h3 title={machine ? `This machine has ${rolesOf(machine.roles)}` : label(name, 255)}>
-        {machine ? (
+        {machine || !node ? (
           title
         ) : (
-          <button type="button" class="link" onClick={() => pageState.choose(node?.id)}>
+          <button type="button" class="link" onClick={() => pageState.choose(node.id)}>
             {title}
           </button>
         )}

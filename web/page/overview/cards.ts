@@ -62,11 +62,11 @@ export function cardsOf(
   const keysOf = new Map(
     [...byKey].flatMap(([key, own]) => own.map(({ node }) => [node.id, key] as const)),
   )
-  const troublesOf = groupBy(troubles, ({ node, machine }) =>
-    machine ? machine.id : (keysOf.get(node?.id ?? '') ?? ''),
-  )
-  // An alarm needs a card even if no program of its machine was ever seen.
-  const alarmed = troubles.flatMap(({ isAlarm, machine }) => (isAlarm && machine ? machine.id : []))
+  const keyOf = ({ node, machine, who, isAlarm }: Trouble): string =>
+    machine?.id ?? keysOf.get(node?.id ?? '') ?? (isAlarm ? `/${who}` : '')
+  const troublesOf = groupBy(troubles, keyOf)
+  // An alarm needs a card even if its subject is dismissed, or was never seen.
+  const alarmed = troubles.filter(({ isAlarm }) => isAlarm).map(keyOf)
 
   const cards: Card[] = []
   const plain: Program[] = []
@@ -111,7 +111,7 @@ function cardOf(
     controls: program.controls.map((one) => ({ ...one, title: titleOf(program, one) })),
   }))
   const hiddenCount = present.flatMap((program) => program.readings).length - readings.length
-  const name = machine?.name ?? first?.node.name ?? ''
+  const name = machine?.name ?? first?.node.name ?? troubles[0]?.who ?? ''
   return { key, name, machine, programs, gone, readings, hiddenCount, troubles }
 }
 

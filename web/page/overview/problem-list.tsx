@@ -2,12 +2,11 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { formatCompactAge } from '../../../src/base/durations.ts'
 import { isQuiet } from '../node-conditions.ts'
 import { operatorOf } from '../operations/operations-state.ts'
 import { Icon, type PaneProps, Unbroken } from '../shared-components.tsx'
 import { counted, dayTime, label, plain } from '../text-formatting.ts'
-import type { Trouble } from './problems.ts'
+import { durationOf, type Trouble } from './problems.ts'
 
 /** How many problems are listed at first. More would push the node cards off screen. */
 const SHORT_LIST = 6
@@ -118,9 +117,7 @@ function Line({ pageState, viewModel, trouble }: PaneProps & { readonly trouble:
       </p>
       {beganAt !== undefined && (
         <small title={dayTime(beganAt + pageState.clockOffsetMs)}>
-          {trouble.isPast
-            ? `${formatCompactAge(viewModel.now - beganAt)} ago`
-            : `for ${formatCompactAge(viewModel.now - beganAt)}`}
+          {durationOf(trouble, viewModel.now)}
         </small>
       )}
       {dismissal !== undefined && viewModel.canAct && (

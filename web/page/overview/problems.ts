@@ -6,13 +6,14 @@ import {
   sharedCausesOf,
 } from '../../../protocol/status/shared-causes.ts'
 import { wholeTextOf } from '../../../protocol/status/status.ts'
+import { formatCompactAge } from '../../../src/base/durations.ts'
 import type { RoleStatus } from '../../../src/libraries/leaders/types.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { ViewDevice, ViewModel, ViewNode, ViewProblem } from '../../shared/view-model.ts'
 import { troubleOfFeed } from '../operations/feeds.tsx'
 import { troubleOfRole, whyNoLeader } from '../operations/leader-roles.tsx'
 import { rowsOf, type Topic } from '../operations/operations-state.ts'
-import { counted, inOrder, rolesOf } from '../text-formatting.ts'
+import { counted, inOrder } from '../text-formatting.ts'
 import { machineOf } from './programs.ts'
 
 /** One line of the list. */
@@ -28,6 +29,8 @@ export interface Trouble {
   /** Whether a program has reported it about this node or machine, with a code of its own. */
   readonly isAlarm?: true
   readonly beganAt?: number
+  /** Whether it may have begun before `beganAt`. */
+  readonly isAtLeast?: boolean
   /**
    * Whether the text is quoted from the node, instead of continuing a sentence that begins with its
    * name.
@@ -51,6 +54,16 @@ export function troublesOf(viewModel: ViewModel, overview: Overview | undefined)
     ...reportedTroubles(viewModel),
     ...seenTroubles(viewModel, overview),
   ].sort((one, other) => rank(one) - rank(other) || inOrder(one.who, other.who))
+}
+
+/** Such as `for 5 min`. Undefined if the beginning is unknown. */
+export function durationOf(
+  { beganAt, isPast, isAtLeast }: Trouble,
+  now: number,
+): string | undefined {
+  if (beganAt === undefined) return undefined
+  const age = formatCompactAge(now - beganAt)
+  return isPast ? `${age} ago` : `for ${isAtLeast ? 'at least ' : ''}${age}`
 }
 
 function absenceOf(node: ViewNode): Trouble | [] {
@@ -105,13 +118,14 @@ function missingDevicesOf(viewModel: ViewModel): Trouble[] {
   return missingDevices
     .filter(({ name }) => !reported.has(name))
     .map((machine) => {
-      const { id, name, roles } = machine
+      const { id, name, missedAt, wasSeen } = machine
       const gone = nodes.filter(
         (node) => node.device?.id === id && isGoneWithDevice(viewModel, node),
       )
       const names = gone.length === 0 ? '' : ` (${gone.map((node) => node.name).join(', ')})`
-      const text = `is missing: no node of this device is here${names}. It has ${rolesOf(roles)}`
-      return { kind: 'bad', who: name, machine, text, dismissal: id }
+      const text = `is missing: check its power, its network and its programs${names}`
+      const duration = { beganAt: missedAt, isAtLeast: !wasSeen }
+      return { kind: 'bad', who: name, machine, text, ...duration, dismissal: id }
     })
 }
 
@@ -163,6 +177,10 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
     troubles.push({ ...about(node), kind: 'bad', text, beganAt: at, topic: 'offers' })
   }
 
+  for (const alarm of lastAlarmsOf(viewModel))
+    if (!alarms.has(keyOf(alarm)))
+      alarms.set(keyOf(alarm), { ...alarm, text: `${alarm.text} (last report)` })
+
   return [...alarms.values(), ...troubles]
 }
 
@@ -171,22 +189,44 @@ function alarmOf(problem: ViewProblem, viewModel: ViewModel): Trouble | undefine
   const { subject: who, text, beganAt, hasOwnCode } = problem
   if (!hasOwnCode || who === '') return undefined
 
-  const { nodes, missingDevices = [] } = viewModel
+  const { nodes, alarmSubjects = [] } = viewModel
   const node = nodes.findLast(
     ({ name, condition, death }) => name === who && (condition !== 'gone' || death),
   )
-  // The page may never have seen the programs of a machine that is off.
-  const machine =
-    nodes.map(machineOf).find((one) => one?.name === who) ??
-    missingDevices.find(({ name }) => who === name || who.startsWith(`${name}/`))
-  if (node === undefined && machine === undefined) return undefined
-  const place = node ? { node } : { machine }
+  const subject = alarmSubjects.find(({ name }) => name === who)
+  if (node === undefined && subject === undefined) return undefined
+  const place = node ? { node } : { machine: subject?.machine }
   return { kind: 'bad', isAlarm: true, who, ...place, text, beganAt, isQuote: true }
+}
+
+/**
+ * A dead node cannot end its alarms. They stay on its own card, and on that of another dead node.
+ * The card of a running one shows how things are now.
+ */
+function lastAlarmsOf(viewModel: ViewModel): Trouble[] {
+  const { nodes, lastReports = [] } = viewModel
+  const cardOf = (node: ViewNode | undefined): string | undefined =>
+    node && (machineOf(node)?.id ?? node.id)
+  const running = new Set(nodes.filter(({ condition }) => condition !== 'gone').map(cardOf))
+
+  return lastReports.flatMap(({ node, problems }) => {
+    const own = cardOf(nodes.find(({ id }) => id === node))
+    return problems
+      .flatMap((problem) => alarmOf(problem, viewModel) ?? [])
+      .filter(({ node, machine }) => {
+        const card = machine?.id ?? cardOf(node)
+        return card === own || !running.has(card)
+      })
+  })
+}
+
+function keyOf({ who, text }: Trouble): string {
+  return JSON.stringify([who, text])
 }
 
 /** Copies of a program on several machines report the same. The oldest report stands for all. */
 function addAlarm(alarms: Map<string, Trouble>, alarm: Trouble): void {
-  const key = JSON.stringify([alarm.who, alarm.text])
+  const key = keyOf(alarm)
   if (!(Number(alarms.get(key)?.beganAt) <= Number(alarm.beganAt))) alarms.set(key, alarm)
 }
 

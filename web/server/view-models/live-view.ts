@@ -6,6 +6,7 @@ import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import { readableContent } from '../../../protocol/services/exact-shouts.ts'
 import {
   type ExitCause,
+  type ExitEvent,
   type Lyre,
   type LyreEvent,
   type Peer,
@@ -37,6 +38,7 @@ import { NodeDescriptions } from '../node-descriptions.ts'
 import { servicesOf } from '../operations/overview.ts'
 import { SyncMonitor } from '../sync-monitor.ts'
 import { readableArchives } from '../tab-rights.ts'
+import { AlarmSubjects } from './alarm-subjects.ts'
 import { CardControls } from './card-controls.ts'
 import { Elections } from './elections.ts'
 import { GroupFollower } from './group-follower.ts'
@@ -111,6 +113,7 @@ export class LiveView {
   readonly #descriptions: NodeDescriptions
   /** Undefined if the user or the program chooses the groups. */
   readonly #groups: GroupFollower | undefined
+  readonly #alarmSubjects = new AlarmSubjects()
   readonly #missingNodeFilter = new MissingNodeFilter()
   readonly #updates = new UpdateLog((update) => this.#add(update))
   readonly #withdrawSubscription: () => void
@@ -209,6 +212,8 @@ export class LiveView {
 
     const { statuses, crashes } = this.#statuses.get(now)
     const reports = this.#missingNodeFilter.select(crashes, this.#nodeTable.absences())
+    const lastReports = this.#nodeTable.lastReports()
+    const problems = [...statuses, ...lastReports].flatMap(({ problems }) => problems)
     const answers = this.#syncMonitor.renew()
     const services = listsOf(this.#lyre).peek(() => servicesOf(this.#lyre))
 
@@ -222,6 +227,8 @@ export class LiveView {
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
       archives: readableArchives(this.#lyre, services),
       statuses,
+      lastReports,
+      alarmSubjects: this.#alarmSubjects.select(problems, this.#missingDevices.listed(), crashes),
       crashes: reports.open,
       dismissed: this.#dismissedNames(reports.dismissed),
       failedUpdates: this.#updates.failures(),
@@ -292,10 +299,7 @@ export class LiveView {
       this.#gaps.handleEvasive(event.peer.uuid, now)
       this.#nodeTable.handleQuiet(event.peer.uuid, now - this.#lyre.timeouts.evasiveTimeoutMs)
     }
-    if (event.type === 'exit') {
-      this.#nodeTable.handleExit(event.peer, event.cause, now)
-      if (isLockedOut(event.peer, this.#lyre)) this.#nodeTable.forget(event.peer.uuid)
-    }
+    if (event.type === 'exit') this.#handleExit(event, now)
 
     const isShown =
       event.type === 'value'
@@ -306,6 +310,14 @@ export class LiveView {
     const update = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
     if (event.type === 'value') this.#add({ ...update, key: event.key }, this.#values)
     else this.#add(update, update.kind === 'message' ? this.#messages : this.#changes)
+  }
+
+  #handleExit(event: ExitEvent, now: number): void {
+    const { peer } = event
+    const heardAt = this.#nodeTable.handleExit(event, this.#statuses.handleExit(peer.uuid), now)
+    this.#missingDevices.handleExit(peer.device, heardAt)
+    this.#alarmSubjects.handleExit(peer)
+    if (isLockedOut(peer, this.#lyre)) this.#nodeTable.forget(peer.uuid)
   }
 
   /** Whether the list of events shows the change of a reading. */

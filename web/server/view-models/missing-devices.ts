@@ -6,7 +6,7 @@ import { FORMER_ROLE } from '../../../src/fleet/common/device-listing.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { hasDevices } from '../../../src/libraries/devices/has-devices.ts'
 import { type DeviceListing, devices } from '../../../src/libraries/devices/index.ts'
-import type { ViewDetails, ViewDevice } from '../../shared/view-model.ts'
+import type { MissingDevice, ViewDetails, ViewDevice } from '../../shared/view-model.ts'
 
 /** The devices of the network of one node. Without a device key, there are none. */
 export class MissingDevices {
@@ -17,6 +17,8 @@ export class MissingDevices {
    * returns.
    */
   readonly #dismissed = new Set<string>()
+  /** By the id of a device, when it was last heard, or else when it entered the list. */
+  readonly #lastSigns = new Map<string, Pick<MissingDevice, 'missedAt' | 'wasSeen'>>()
   #listing: DeviceListing | undefined
 
   /**
@@ -25,11 +27,10 @@ export class MissingDevices {
   constructor(lyre: Lyre, handleRevoked: (ids: ReadonlySet<string>) => void) {
     this.#lyre = lyre
     if (!hasDevices(lyre)) return
-    this.#listing = devices(lyre).list()
-    this.#unwatch = devices(lyre).onChange(() => {
-      this.#listing = devices(lyre).list()
-      handleRevoked(new Set(this.#listing.revoked.map(({ id }) => id)))
-    })
+    this.#readList()
+    this.#unwatch = devices(lyre).onChange(() =>
+      handleRevoked(new Set(this.#readList().revoked.map(({ id }) => id))),
+    )
   }
 
   close(): void {
@@ -38,6 +39,18 @@ export class MissingDevices {
 
   handleEnter(device: Peer['device']): void {
     if (device !== undefined) this.#dismissed.delete(device.id)
+  }
+
+  /** @param heardAt when the node was last heard. */
+  handleExit(device: Peer['device'], heardAt: number): void {
+    if (device === undefined) return
+    const last = this.#lastSigns.get(device.id)
+    const missedAt = last?.wasSeen ? Math.max(last.missedAt, heardAt) : heardAt
+    this.#lastSigns.set(device.id, { missedAt, wasSeen: true })
+  }
+
+  listed(): ViewDevice[] {
+    return (this.#listing?.devices ?? []).map(({ id, name, roles }) => ({ id, name, roles }))
   }
 
   /** Hides a missing device, or all of them for `*`. */
@@ -55,8 +68,18 @@ export class MissingDevices {
     this.#dismissed.clear()
   }
 
-  missing(): ViewDevice[] {
-    return this.#absent().filter(({ id }) => !this.#dismissed.has(id))
+  missing(): MissingDevice[] {
+    return this.#absent()
+      .filter(({ id }) => !this.#dismissed.has(id))
+      .map((device) => ({ ...device, ...this.#lastSigns.get(device.id)! }))
+  }
+
+  #readList(): DeviceListing {
+    this.#listing = devices(this.#lyre).list()
+    const missedAt = Math.round(this.#lyre.clock.uptime())
+    for (const { id } of this.#listing.devices)
+      if (!this.#lastSigns.has(id)) this.#lastSigns.set(id, { missedAt, wasSeen: false })
+    return this.#listing
   }
 
   /**
@@ -64,13 +87,10 @@ export class MissingDevices {
    * come and go. So are the machines that `lyre dev` no longer runs.
    */
   #absent(): ViewDevice[] {
-    if (this.#listing === undefined) return []
     const here = new Set([this.#lyre, ...this.#lyre.peers()].map(({ device }) => device?.id))
-    return this.#listing.devices
-      .filter(
-        ({ id, roles }) => !here.has(id) && !roles.includes(OWNER) && !roles.includes(FORMER_ROLE),
-      )
-      .map(({ id, name, roles }) => ({ id, name, roles }))
+    return this.listed().filter(
+      ({ id, roles }) => !here.has(id) && !roles.includes(OWNER) && !roles.includes(FORMER_ROLE),
+    )
   }
 }
 

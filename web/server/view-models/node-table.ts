@@ -3,9 +3,9 @@
 
 import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER } from '../../../protocol/zre/zre.ts'
-import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
+import type { ExitEvent, Lyre, Peer } from '../../../src/index.ts'
 import { isNameless } from '../../../src/node/status/peer-identity.ts'
-import type { ViewDetails, ViewNode } from '../../shared/view-model.ts'
+import type { NodeStatus, ViewDetails, ViewNode, ViewProblem } from '../../shared/view-model.ts'
 import { deviceDetails, deviceField } from './missing-devices.ts'
 import type { Absence } from './missing-node-filter.ts'
 import {
@@ -57,6 +57,8 @@ interface LiveNode {
 interface Dead extends Pick<LiveNode, 'identity' | 'formerMs' | 'has'> {
   readonly node: ViewNode
   readonly details: ViewDetails
+  /** See `ViewModel.lastReports`. */
+  readonly reports: readonly ViewProblem[]
   /**
    * Undefined for a command that has ended. The page hides such a node, but keeps its plot lines
    * for its next run.
@@ -107,6 +109,13 @@ export class NodeTable {
     return [...silent, ...[...this.#dead.values()].flatMap(({ absence }) => absence ?? [])]
   }
 
+  /** See `ViewModel.lastReports`. */
+  lastReports(): Pick<NodeStatus, 'node' | 'problems'>[] {
+    return [...this.#dead.values()]
+      .filter(({ absence, restoreRows, reports }) => absence && !restoreRows && reports.length > 0)
+      .map(({ node, reports }) => ({ node: node.id, problems: reports }))
+  }
+
   /** What a node was when it died. */
   detailsOf(id: string): ViewDetails | undefined {
     return this.#dead.get(id)?.details
@@ -144,9 +153,10 @@ export class NodeTable {
     if (live.has !== 'values') live.has = what
   }
 
-  handleExit(peer: Peer, cause: ExitCause, now: number): void {
+  /** @returns when the node was last heard. */
+  handleExit({ peer, cause }: ExitEvent, reports: readonly ViewProblem[], now: number): number {
     const live = this.#liveNodes.get(peer.uuid)
-    if (live === undefined) return
+    if (live === undefined) return Math.round(now)
     this.#liveNodes.delete(peer.uuid)
 
     const silentMs = cause === 'expired' ? this.#lyre.timeouts.expiredTimeoutMs : 0
@@ -154,29 +164,32 @@ export class NodeTable {
     const at = Math.round(Math.max(live.activeAt, Math.min(now - silentMs, successorAt)))
     this.#table.end(peer.uuid, at)
 
-    const node: ViewNode = { ...nodeOf(peer), condition: 'gone' }
     const formerMs = live.formerMs + at - live.enteredAt
     const { identity } = live
     const hasLeft = cause === 'goodbye'
     const isOver = identity.role === 'visitor' && hasLeft && identity.id === undefined
     const dead: Dead = {
-      node: { ...node, death: { at, hasLeft } },
+      node: { ...nodeOf(peer), condition: 'gone', death: { at, hasLeft } },
       details: lastDetailsOf(peer),
+      reports,
       identity,
       absence: isOver ? undefined : absenceOf(peer, live),
       formerMs,
       has: live.has,
     }
 
-    if (successor !== undefined) {
-      this.#replace(dead, successor)
-      return
-    }
+    if (successor === undefined) this.#bury(peer, dead, now)
+    else this.#replace(dead, successor)
+    return at
+  }
 
+  /** Keeps a node that has no successor as a dead one, or lets it fade from the page. */
+  #bury(peer: Peer, dead: Dead, now: number): void {
     if (isKept(peer, dead)) this.#dead.set(peer.uuid, dead)
     else this.#table.forget(peer.uuid)
     if (this.#dead.get(peer.uuid)?.absence === undefined) {
       this.#table.hide(peer.uuid)
+      const node: ViewNode = { ...nodeOf(peer), condition: 'gone' }
       this.#leaving = [...this.#leaving.slice(1 - DEAD_MAX), { node, at: now }]
     }
     if (this.#dead.size > DEAD_MAX) this.forget(leastOf([...this.#dead.values()])!.node.id)

@@ -1,4 +1,5 @@
-// What the nodes report as wrong. The server asks its peers only while a page is open.
+// What the nodes report as wrong. The server asks its peers from its start, because a node may
+// die with an alarm while no page is open. They send nothing until their problems change.
 
 import { CODES } from '#built'
 import {
@@ -13,10 +14,6 @@ import { Problems } from '../../../src/node/reporting/problems.ts'
 import type { NodeStatus, ViewProblem } from '../../shared/view-model.ts'
 import { MISSING } from './missing-node-filter.ts'
 
-/**
- * The watch closes after this long without a query. A visible page queries several times a second.
- */
-const IDLE_MS = 10_000
 /** All tabs get the same list for this long. */
 const FRESH_MS = 500
 /**
@@ -49,7 +46,8 @@ export class Statuses {
    */
   #startedAt: number | null = null
   #watch: StatusWatch | undefined
-  #cancelIdle = (): void => {}
+  /** By uuid, the reports of present peers that have codes of their own. */
+  readonly #ownReports = new Map<string, readonly ViewProblem[]>()
   #last: { readonly at: number; readonly report: Report } | undefined
   /** The times in the last report. */
   #times = new Map<string, number>()
@@ -59,35 +57,57 @@ export class Statuses {
     this.#unlisten = listen(lyre, 'start', () => {
       this.#startedAt = lyre.clock.now()
     })
+    this.#beginWatching()
   }
 
   get(now: number): Report {
     if (this.#last !== undefined && now - this.#last.at < FRESH_MS) return this.#last.report
-    this.#cancelIdle()
-    this.#cancelIdle = this.#lyre.clock.schedule(IDLE_MS, () => this.#stopWatching())
     this.#last = { at: now, report: this.#reportOf(this.#ask(), now) }
     return this.#last.report
   }
 
-  close(): void {
-    this.#unlisten()
-    this.#stopWatching()
+  /** @returns the last reports of the peer that have codes of their own. */
+  handleExit(uuid: string): readonly ViewProblem[] {
+    const reports = this.#ownReports.get(uuid) ?? []
+    this.#ownReports.delete(uuid)
+    this.#last = undefined
+    return reports
   }
 
-  /** Stops asking, until the next get(). */
-  #stopWatching(): void {
-    this.#cancelIdle()
+  close(): void {
+    this.#unlisten()
     this.#watch?.close()
-    this.#watch = undefined
+  }
+
+  /** @returns why the node cannot ask its peers. */
+  #beginWatching(): UsageError | undefined {
+    try {
+      this.#watch ??= this.#lyre.watchStatus().on('change', ({ peer }) => this.#note(peer.uuid))
+      return undefined
+    } catch (error) {
+      if (error instanceof UsageError) return error
+      throw error
+    }
+  }
+
+  #note(uuid: string): void {
+    const status = this.#watch?.list().find(({ peer }) => peer.uuid === uuid)
+    if (status?.state !== 'known') return
+    const now = this.#lyre.clock.uptime()
+    const dated = status.problems.map((problem) =>
+      datedOf(problem, Math.round(now - problem.ageMs)),
+    )
+    this.#ownReports.set(
+      uuid,
+      dated.filter(({ hasOwnCode }) => hasOwnCode),
+    )
   }
 
   #ask(): ReportedStatus[] {
     const lyre = this.#lyre
     const problems = lyre.problems()
-    try {
-      this.#watch ??= lyre.watchStatus()
-    } catch (error) {
-      if (!(error instanceof UsageError)) throw error
+    const error = this.#beginWatching()
+    if (error !== undefined) {
       const text = `cannot ask its peers for their problems: ${error.message}`
       problems.push({
         code: 'status-unasked',
@@ -119,11 +139,9 @@ export class Statuses {
     const crashes: ViewProblem[] = []
     const statuses = all.map(
       ({ node, state, uptimeMs, version, problems, omittedCount }): NodeStatus => {
-        const dated = problems.map(({ ageMs, ...problem }: Problem, index) => ({
-          ...problem,
-          hasOwnCode: !CODES.has(problem.code),
-          beganAt: steady(`${node} ${index}`, ageMs),
-        }))
+        const dated = problems.map((problem, index) =>
+          datedOf(problem, steady(`${node} ${index}`, problem.ageMs)),
+        )
         crashes.push(...dated.filter(({ code }) => CRASH_CODES.includes(code)))
         const own = dated.filter(({ code }) => !CRASH_CODES.includes(code))
         const startedAt = uptimeMs === null ? null : steady(node, uptimeMs)
@@ -132,4 +150,8 @@ export class Statuses {
     )
     return { statuses, crashes }
   }
+}
+
+function datedOf({ ageMs: _, ...problem }: Problem, beganAt: number): ViewProblem {
+  return { ...problem, hasOwnCode: !CODES.has(problem.code), beganAt }
 }
