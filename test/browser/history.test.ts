@@ -102,7 +102,11 @@ t.test('staff see a month of an archive, and download it', async (t) => {
   await t.test('without a connection, a download fails at once', async () => {
     await server.close()
     await button('Download CSV').click()
-    await shows(page, 'Download rooms', /has failed.*connection to the server is gone/is)
+    await shows(
+      page,
+      'Download rooms',
+      /Nothing was downloaded.*connection to the server is gone/is,
+    )
   })
 })
 
@@ -119,4 +123,21 @@ t.test('a typed first day moves no last day, and an impossible range gets a mess
   await shows(page, 'History', 'between 1970 and')
   await first.fill('2026-06-01')
   t.equal(await page.getByLabel('Last day').inputValue(), '2026-06-30')
+
+  await t.test('days without an entry get a message in place of a file', async (t) => {
+    page.on('download', () => t.fail('there is a file'))
+    await page.getByRole('button', { name: 'Download CSV' }).click()
+    await t.resolves(shows(page, 'Download rooms', /Nothing was downloaded.*has no entry/s))
+  })
+
+  await t.test('31 November is an impossible date, typed or in a link', async (t) => {
+    await page.getByLabel('Last day').pressSequentially('11312026')
+    await shows(page, 'History', 'The last day is an impossible date')
+    t.equal(await page.getByRole('button', { name: 'Download CSV' }).count(), 0)
+
+    const linked = await open(`${server.url}#view=history&days=2025-11-31..2025-12-05`)
+    await shows(linked, 'History', 'The first day is an impossible date')
+    await linked.getByRole('button', { name: 'Month' }).click()
+    await linked.waitForURL(/days=2025-12-01\.\.2025-12-31/)
+  })
 })

@@ -1,6 +1,6 @@
 /** The view Operate on a phone, in a network whose names are full of markup. */
 
-import { readFile } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
 import t from 'tap'
 import { openFeed } from '../../src/libraries/feeds/index.ts'
 import { publish } from '../../src/libraries/files/index.ts'
@@ -25,7 +25,8 @@ t.test('a person operates the network', async (t) => {
     },
   })
   host.lyre.join('G')
-  await publish(ada.lyre, 'G', [t.testdir({ 'grün.html': MARKUP })], { name: MARKUP })
+  const shared = t.testdir({ 'grün.html': MARKUP, 'lost.txt': 'It is deleted later.' })
+  await publish(ada.lyre, 'G', [shared], { name: MARKUP })
   await (await openFeed(ada.lyre, MARKUP, { memory: true })).append(1)
   const work = ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', resolve))
   void whileLeader(ada.lyre, MARKUP, work, { voters: 'none', leaseMs: 1_000 })
@@ -59,6 +60,12 @@ t.test('a person operates the network', async (t) => {
     const [download] = await Promise.all([page.waitForEvent('download'), button(/grün/).click()])
     t.equal(download.suggestedFilename(), 'grün.html')
     t.equal(await readFile(await download.path(), 'utf8'), MARKUP)
+  })
+
+  await t.test('a download that fails gets a message', async (t) => {
+    await rm(`${shared}/lost.txt`)
+    await button(/lost\.txt/).click()
+    await t.resolves(shows(page, 'Files', /lost\.txt has failed: the download has stopped/))
   })
 
   await t.test('all topics pass axe, and show markup as text', async (t) => {

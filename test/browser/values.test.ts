@@ -67,3 +67,40 @@ t.test('the CSV of a plot says that it was thinned, and where', async (t) => {
   t.match(csv, /unit,thinned\r\n.*,true\r\n/)
   t.match(csv, /,9499,"",false\r\n$/)
 })
+
+t.test('staff look at a thermometer', async (t) => {
+  const { host, server, open } = await openSite(t)
+  const hint = (unit) => ({ unit_of_measurement: unit, suggested_display_precision: 1 })
+  host.lyre.set('homeassistant/warmth', hint('°F'))
+  host.lyre.set('warmth', 68, { ageMs: 200_000 })
+  const page = await open(`${server.url}#view=values&plot=warmth`)
+  const button = (name) => page.getByRole('button', { name, exact: true })
+  await shows(page, 'Plot of warmth', /^warmth°F.*host 68.0 °F/)
+
+  await t.test('a new unit leaves the old points theirs, and zero has no minus', async (t) => {
+    host.lyre.set('homeassistant/warmth', hint('°C'))
+    for (const ageMs of [4_000, 3_000, 2_000]) host.lyre.set('warmth', -0.04, { ageMs })
+    await shows(page, 'Plot of warmth', /^warmth1 node.*unit changes in this plot: °F, °C/)
+    await shows(page, 'All values', 'warmth0.0 °C')
+    await page.locator('.u-over').hover()
+    await t.resolves(shows(page, 'Plot of warmth', 'host 68 °F'))
+  })
+
+  await t.test('the second zoom still has the latest readings, each in a row', async (t) => {
+    await button('Zoom in').click()
+    await button('Zoom in').click()
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      button('Save as CSV').click(),
+    ])
+    const csv = await readFile(await download.path(), 'utf8')
+    t.strictSame(csv.match(/[^,]+,"°."/g), ['68,"°F"', ...Array(3).fill('-0.04,"°C"')])
+  })
+
+  await t.test('a time without readings gets a message in place of a file', async (t) => {
+    page.on('download', () => t.fail('there is a file'))
+    for (let count = 0; count < 10; count++) await button('Earlier').click()
+    await button('Save as CSV').click()
+    await t.resolves(shows(page, 'Plot of warmth', 'Nothing was saved: the plot has no reading'))
+  })
+})

@@ -8,6 +8,7 @@ import { lendClock } from '../../src/base/node-clock.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { Downloads } from '../../web/server/operations/downloads.ts'
 import { archiveOf, bytesOfArchive } from '../../web/server/operations/zip-archive.ts'
+import { wholeList } from '../support/list-patterns.ts'
 
 /** @param contents a text, or a generator of pieces for a file of 1 GB. */
 async function start(t, contents) {
@@ -58,6 +59,27 @@ t.test('a transfer that breaks is a failure for the browser, also in an archive'
   for (const url of [link('film'), link()]) {
     await t.rejects(fetch(url).then((response) => response.arrayBuffer()))
   }
+})
+
+t.test('the page learns how a download has ended, even one that never began', async (t) => {
+  const { clock, downloads, link } = await start(t, {
+    note: 'hello',
+    async *film() {
+      yield Buffer.alloc(100_000)
+      throw new Error('the holder has gone')
+    },
+  })
+  const urls = [link('note'), link('film'), link('note')]
+  for (const url of urls.slice(0, 2))
+    await fetch(url).then((response) => response.arrayBuffer().catch(() => {}))
+  clock.skippedMs = 31_000
+  downloads.handleBeat(clock.now())
+
+  const ends = await Promise.all(urls.map((url) => downloads.endOf(url.split('/').at(-1))))
+  t.match(
+    ends.map(({ isWhole, notes }) => [isWhole, ...notes].join()),
+    wholeList([/^true$/, /^false,.*incomplete,the holder has gone$/, /^false,.*has not asked/]),
+  )
 })
 
 t.test('six downloads run at a time, wait for their browsers, and end with them', async (t) => {

@@ -359,10 +359,10 @@ t.test('a crowded history keeps a day with its peaks, gaps and last values', asy
   }
   t.ok([...all, switched].flatMap(({ points }) => points).length <= 2 * 4_000)
   const hours = { stepMs: HOUR_MS, first: 0, last: 23 }
-  const numbers = sample(all[0], hours)
+  const { numbers } = sample(all[0], hours)
   t.equal(numbers.indexOf(99) >> 1, 3)
   t.same(numbers.slice(2 * 15, 2 * 20), Array(10).fill(null))
-  t.same(sample(switched, hours).slice(2), Array(46).fill(0))
+  t.same(sample(switched, hours).numbers.slice(2), Array(46).fill(0))
 })
 
 t.test(
@@ -489,6 +489,68 @@ t.test('a zoomed plot shows a past time in finer steps, and stays there', async 
   )
   plots.zoomTo(undefined, look().now)
   t.same(lines('level'), [[2]])
+})
+
+t.test('zooming in keeps the latest data in view, or else the middle', async (t) => {
+  const plots = new Plots(new SortedTable())
+  for (const now of [300_000, 301_000, 302_000]) plots.zoomIn(now)
+  t.strictSame(plots.zoom, { fromAt: 262_500, toAt: 300_000 })
+  plots.zoomTo({ fromAt: 0, toAt: 40_000 }, 303_000)
+  plots.zoomIn(303_000)
+  t.strictSame(plots.zoom, { fromAt: 10_000, toAt: 30_000 })
+})
+
+t.test('each reading is a point, even if it equals the one before', async (t) => {
+  const { simulation, start, points } = await watch(t)
+  const bed = await start('bed')
+  const levels = Array.from({ length: 60 }, (_, second) => Math.floor(second / 25))
+  for (const level of levels) {
+    bed.set('level', level)
+    await simulation.run(1_000)
+  }
+  t.strictSame(numbersOf(points('level', 0)), levels)
+})
+
+t.test('a full history drops repeated readings before any change, and says so', async (t) => {
+  const history = new ValueHistory(100)
+  const series = { points: [] }
+  const changes = [100, 101, 102, 103, 104, 105]
+  for (let at = 0; at < 10_000; at++)
+    history.add(series, 1_000 * at, changes.filter((each) => each <= at).length % 2)
+  const points = pointsIn(series, { fromAt: 0, toAt: 1e7 })
+  t.strictSame(
+    points.slice(1, 7),
+    changes.map((at, index) => [1_000 * at, (index + 1) % 2, '', true]),
+  )
+  t.strictSame(points.at(-1), [9_999_000, 0])
+})
+
+t.test('an open plot keeps the unit of each point', async (t) => {
+  const { simulation, start, look, plots, lines } = await watch(t)
+  const bed = await start('bed')
+  for (const [unit, warmth] of Object.entries({ '°C': 20, '°F': 68, K: 293 })) {
+    bed.set('homeassistant/warmth', { unit_of_measurement: unit })
+    bed.set('warmth', warmth)
+    for (let count = 0; count < 3; count++) {
+      await simulation.run(2_000)
+      lines('warmth')
+    }
+  }
+  const {
+    lines: [numbers],
+    units: [units],
+  } = plots.dataOf(plots.all[0], look().now)
+  const labelled = numbers.flatMap((number, index) =>
+    number === null ? [] : number + units[index],
+  )
+  t.strictSame([...new Set(labelled)], ['20°C', '68°F', '293K'])
+})
+
+t.test('a number that rounds to zero has no minus sign', async (t) => {
+  t.strictSame(
+    ['-0.04', '-0.06', '-10.04'].map((text) => formatted(text, { decimals: 1 })[0]),
+    ['0.0', '-0.1', '-10.0'],
+  )
 })
 
 t.test('no text in a CSV file becomes a formula, and a negative number stays one', async (t) => {

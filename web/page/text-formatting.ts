@@ -70,6 +70,11 @@ export function rounded(text: string): string {
   return String(Number(Number(text).toPrecision(Math.max(DIGITS_MAX, whole.length + 3))))
 }
 
+/** A frost of -0.04 must not read as -0.0. */
+export function fixed(number: number, decimals: number): string {
+  return number.toFixed(decimals).replace(/^-(?=[0.]+$)/, '')
+}
+
 /** A number with the decimal sign of the browser, and all its digits. */
 export function localized(number: number | string): string {
   return String(number).replace('.', DECIMAL_SIGN)
@@ -92,7 +97,7 @@ export function formatted(
   if (isNull && text === 'null') return [NO_READING, '']
   if (!isDecimal(text)) return [plain(text), '']
   const isFixed = decimals !== undefined && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
-  const digits = isFixed ? Number(text).toFixed(decimals) : rounded(text.trim())
+  const digits = isFixed ? fixed(Number(text), decimals) : rounded(text.trim())
   return [isNumber || unit || isFixed ? localized(digits) : digits, plain(unit)]
 }
 

@@ -2,7 +2,7 @@
 
 import type { Figure } from '../../protocol/descriptions/fields.ts'
 import type { FeedEntry } from '../../src/libraries/feeds/types.ts'
-import type { ShownValue } from './operations.ts'
+import type { Findings, ShownValue } from './operations.ts'
 
 export type TailEntry = FeedEntry<ShownValue>
 
@@ -36,25 +36,12 @@ export interface ArchiveRange {
   readonly timeZone: string
 }
 
-/** What an export has found, as sentences. */
-export interface Findings {
-  /** Its gaps and warnings. */
-  readonly notes: readonly string[]
-  /** What it has of each writer. */
-  readonly coverage: readonly string[]
-}
-
 /** `{ feedExport }` is answered with a ticket. */
 export interface ExportQuery extends ArchiveRange {
   /** The name of the download. It is a workbook if that ends in `.xlsx`, and otherwise CSV. */
   readonly file: string
   /** Whether the headers of a workbook have titles and units. */
   readonly titles?: boolean
-}
-
-/** The reply to `{ exportNotes: TICKET }`, when that download has ended. */
-export interface ExportOutcome extends Findings {
-  readonly isWhole: boolean
 }
 
 export interface HistoryQuery extends ArchiveRange {

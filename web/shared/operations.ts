@@ -7,6 +7,19 @@ import type { PeerMap } from '../../src/libraries/maps/types.ts'
 /** The path of downloads, relative to the page. A download ticket is appended to it. */
 export const DOWNLOAD_PATH = 'lyre/download/'
 
+/** What an export has found, as sentences. */
+export interface Findings {
+  /** Its gaps and warnings. */
+  readonly notes: readonly string[]
+  /** What it has of each writer. */
+  readonly coverage: readonly string[]
+}
+
+/** The reply to `{ downloadEnd: TICKET }`. The notes of a failed download say why. */
+export interface DownloadEnd extends Findings {
+  readonly isWhole: boolean
+}
+
 /** A node that serves a service. */
 export interface ServiceNode {
   readonly uuid: string

@@ -105,7 +105,11 @@ export type LinePart = readonly [
   stepMs: number,
   first: number,
   numbers: readonly (number | null)[],
+  units: readonly UnitRun[],
 ]
+
+/** The numbers of a line have this unit from this step on. The second of a step is half a step. */
+export type UnitRun = readonly [step: number, unit: string]
 
 /** The value of the command `points`, which asks for the history of a row as the server has it. */
 export interface PointsQuery {

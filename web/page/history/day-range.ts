@@ -20,15 +20,23 @@ export function dayAt(time: number): string {
   return new TimeFormat().format(time).slice(0, 10)
 }
 
-/** Reads two days such as `2026-06-01..2026-06-30`. Any other text gives this month. */
+/** Reads two days such as `2026-06-01..2026-06-30`, even wrong ones. Any other text gives this month. */
 export function parseRange(text = ''): DayRange {
-  const [first = '', last = ''] = text.split('..')
-  const isDay = (day: string): boolean => new Date(day).toJSON()?.slice(0, 10) === day
-  return isDay(first) && isDay(last) ? { first, last } : rangeAround('month', dayAt(Date.now()))
+  const [first = '', last] = text.split('..')
+  return last === undefined ? rangeAround('month', dayAt(Date.now())) : { first, last }
+}
+
+/** Whether the calendar has this day. A field of dates gives an empty text for 31 November. */
+export function isDay(day: string): boolean {
+  return new Date(day).toJSON()?.slice(0, 10) === day
 }
 
 /** Why a range is impossible. A field of dates also has years such as 0002 while somebody types. */
 export function mistakeOf({ first, last }: DayRange): string | undefined {
+  if (!isDay(first) || !isDay(last)) {
+    const which = isDay(first) ? 'last' : 'first'
+    return `The ${which} day is an impossible date, or is incomplete. Correct it.`
+  }
   const isPossible = (day: string): boolean => day >= EARLIEST_DAY && day <= LATEST_DAY
   if (!isPossible(first) || !isPossible(last)) return 'Choose days between 1970 and 9999.'
   return first > last ? 'The first day is after the last day. Change one of them.' : undefined

@@ -2,8 +2,9 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { ArchiveRange, ExportOutcome, Findings } from '../../shared/feeds.ts'
-import { DOWNLOAD_PATH } from '../../shared/operations.ts'
+import type { ArchiveRange } from '../../shared/feeds.ts'
+import type { Findings } from '../../shared/operations.ts'
+import { beginDownload } from '../download.ts'
 import type { PageState } from '../page-state.ts'
 import { Icon } from '../shared-components.tsx'
 import { plain } from '../text-formatting.ts'
@@ -27,17 +28,12 @@ export function Downloads(props: {
     setOutcome({ status: DOWNLOADING })
     try {
       const feedExport = { ...query, file: `${name}.${extension}`, titles: true }
-      const ticket = await pageState.requestNow<string>({ feedExport })
-      const href = DOWNLOAD_PATH + ticket
-      Object.assign(document.createElement('a'), { href, download: '' }).click()
-
-      const { isWhole, ...found } = await pageState.requestNow<ExportOutcome>({
-        exportNotes: ticket,
-      })
+      const { ended } = await beginDownload(pageState, { feedExport })
+      const { isWhole, ...found } = await ended
       const result = found.notes.length === 0 ? 'Downloaded:' : 'Downloaded. Check the file:'
       setOutcome({ status: isWhole ? result : 'The download has failed:', ...found })
     } catch (error) {
-      setOutcome({ status: 'The download has failed:', notes: [(error as Error).message] })
+      setOutcome({ status: 'Nothing was downloaded:', notes: [(error as Error).message] })
     }
   }
 

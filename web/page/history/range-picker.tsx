@@ -6,6 +6,7 @@ import {
   type DayRange,
   dayAt,
   EARLIEST_DAY,
+  isDay,
   LATEST_DAY,
   rangeAround,
   shifted,
@@ -22,8 +23,11 @@ export function RangePicker(props: {
 }): VNode {
   const { range, choose } = props
   const today = dayAt(Date.now())
+  const days = [range.first, range.last].filter(isDay)
+  // The buttons start from what is left of an impossible range.
+  const base = { first: days[0] ?? today, last: days.at(-1) ?? today }
   const chooseUnit = (unit: Unit): void =>
-    choose(rangeAround(unit, range.last < today ? range.last : today))
+    choose(rangeAround(unit, base.last < today ? base.last : today))
 
   return (
     <>
@@ -32,7 +36,7 @@ export function RangePicker(props: {
           <button
             key={unit}
             type="button"
-            aria-pressed={unit === unitOf(range)}
+            aria-pressed={days.length === 2 && unit === unitOf(range)}
             onClick={() => chooseUnit(unit)}
           >
             {TITLES[unit]}
@@ -40,10 +44,10 @@ export function RangePicker(props: {
         ))}
       </fieldset>
       <div class="days">
-        <IconButton name="earlier" title="Earlier" onClick={() => choose(shifted(range, -1))} />
+        <IconButton name="earlier" title="Earlier" onClick={() => choose(shifted(base, -1))} />
         <Day name="First day" day={range.first} choose={(first) => choose({ ...range, first })} />
         <Day name="Last day" day={range.last} choose={(last) => choose({ ...range, last })} />
-        <IconButton name="later" title="Later" onClick={() => choose(shifted(range, 1))} />
+        <IconButton name="later" title="Later" onClick={() => choose(shifted(base, 1))} />
       </div>
     </>
   )
@@ -66,7 +70,7 @@ function Day(props: {
       required
       min={EARLIEST_DAY}
       max={LATEST_DAY}
-      onInput={({ currentTarget }) => currentTarget.value !== '' && choose(currentTarget.value)}
+      onInput={({ currentTarget }) => choose(currentTarget.value)}
     />
   )
 }

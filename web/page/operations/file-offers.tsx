@@ -2,17 +2,17 @@
 
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import {
-  DOWNLOAD_PATH,
-  type MemberRow,
-  type MemberState,
-  type OfferFiles,
-  type OfferKey,
-  type OfferMembers,
-  type OfferRow,
+import type {
+  MemberRow,
+  MemberState,
+  OfferFiles,
+  OfferKey,
+  OfferMembers,
+  OfferRow,
 } from '../../shared/operations.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
 import type { FailedUpdate, ViewModel } from '../../shared/view-model.ts'
+import { beginDownload } from '../download.ts'
 import { groupBy } from '../group-by.ts'
 import type { PageState } from '../page-state.ts'
 import { Icon, type PaneProps } from '../shared-components.tsx'
@@ -170,12 +170,10 @@ function Files({ pageState, viewModel, row }: OfferProps): VNode {
 
     try {
       const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
-      const ticket = await pageState.requestNow<string>({ download: offer, file, timeZone })
-      // The attribute `download` keeps the browser on this page even if the server refuses.
-      Object.assign(document.createElement('a'), {
-        href: DOWNLOAD_PATH + ticket,
-        download: '',
-      }).click()
+      const { ended } = await beginDownload(pageState, { download: offer, file, timeZone })
+      void ended.then(({ isWhole, notes }) => {
+        if (!isWhole) setProblem(`${file ?? row.name} has failed: ${notes.join('; ')}`)
+      })
     } catch (error) {
       setProblem((error as Error).message)
     }

@@ -1,7 +1,7 @@
 // Rounds the readings on cards for people.
 
 import type { ValueRow } from '../../shared/values.ts'
-import { formatted, localized, plain } from '../text-formatting.ts'
+import { fixed, formatted, localized, plain } from '../text-formatting.ts'
 
 const DIGITS = 4
 /** A number with no more decimals is as its program means it, such as the dial of a meter. */
@@ -33,9 +33,10 @@ export function forPeople(row: ValueRow, locale?: string): [value: string, unit:
   const format =
     formats.get(key) ?? new Intl.NumberFormat(locale, { useGrouping: false, ...options })
   formats.set(key, format)
-  // A frost of -0.04 must not read as -0.0.
-  const isZero = decimals !== undefined && Number(number.toFixed(decimals)) === 0
-  return [format.format(isZero ? 0 : number), plain(unit)]
+  return [
+    format.format(decimals === undefined ? number : Number(fixed(number, decimals))),
+    plain(unit),
+  ]
 }
 
 function optionsFor(size: number, decimals: number | undefined): Intl.NumberFormatOptions {

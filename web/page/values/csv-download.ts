@@ -11,7 +11,7 @@ const BLOB_MS = 60_000
 /**
  * Saves the lines that are shown.
  * @returns whether the file lacks values, because the history was thinned.
- * @throws Error if the connection to the server is gone.
+ * @throws Error if the period is empty, or the connection to the server is gone.
  */
 export async function savePoints(
   pageState: PageState,
@@ -25,6 +25,9 @@ export async function savePoints(
     const points = await pageState.requestNow<Point[]>({ points: { row: row.id, ...period } })
     lines.push(csvLineOf(row, node, points))
   }
+  if (!lines.some(({ points }) => points.some(([, number]) => number !== null)))
+    throw new Error('the plot has no reading in this time. Zoom out, or show more lines.')
+
   const blob = new Blob([csvOf(lines, pageState.clockOffsetMs)], { type: 'text/csv' })
   const href = URL.createObjectURL(blob)
   const download = `${plot.key.replace(/[^\p{L}\p{N}-]+/gu, '_').slice(-60)}.csv`

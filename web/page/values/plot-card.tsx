@@ -5,7 +5,15 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
 import { load } from '../lazy-scripts.ts'
 import { Clipped, IconButton, type PaneProps, Quantity } from '../shared-components.tsx'
-import { CONDITIONS, counted, dayTime, label, NO_READING, plain } from '../text-formatting.ts'
+import {
+  CONDITIONS,
+  counted,
+  dayTime,
+  label,
+  NO_READING,
+  plain,
+  type ShownFormat,
+} from '../text-formatting.ts'
 import { AllLines, ChartBox, colourOf, Legend, SHORT_LEGEND } from './plot-parts.tsx'
 import type { Plot } from './plots.ts'
 
@@ -38,7 +46,10 @@ export function PlotCard({
   }, [])
 
   const { key, rows } = plot
-  const { times, lines } = useMemo(() => plots.dataOf(plot, viewModel.now), [plots.version, rows])
+  const { times, lines, units } = useMemo(
+    () => plots.dataOf(plot, viewModel.now),
+    [plots.version, rows],
+  )
   const shown = rows.map((row) => plot.shows(table.nameOf(row)))
   const texts = rows.flatMap(({ number, text }) => (number === undefined ? [] : text.toLowerCase()))
   const states = STATES.find(
@@ -57,6 +68,12 @@ export function PlotCard({
   )
   const first = times.findIndex((_, index) => lines.some((numbers) => numbers[index] !== null))
   const firstAt = first > 0 ? data.times[first] : undefined
+
+  const lineUnits = useMemo(
+    () => units.map((line) => [...new Set(line)].filter((unit) => unit !== undefined)),
+    [units],
+  )
+  const shownUnits = lineUnits.filter((_, index) => shown[index])
 
   const toggle = (name: string): void => {
     if (!plot.exceptions.delete(name)) plot.exceptions.add(name)
@@ -77,8 +94,10 @@ export function PlotCard({
         viewModel={viewModel}
         plot={plot}
         pointedAt={times[pointed ?? -1]}
+        units={shownUnits.flat()}
       />
       {firstAt !== undefined && <p class="since">Data since {dayTime(firstAt)}</p>}
+      <UnitChange units={shownUnits} />
       <ChartBox data={data} point={setPointed} select={select} />
       <Legend
         entries={rows.map((row, index) => ({
@@ -89,7 +108,7 @@ export function PlotCard({
           value: (
             <Quantity
               text={plain(textOf(row, index), 32)}
-              format={{ ...row, isNumber: row.isNumber || pointed !== undefined }}
+              format={pointed === undefined ? row : pastFormatOf(row, units[index]?.[pointed])}
             />
           ),
         }))}
@@ -108,21 +127,34 @@ export function PlotCard({
   )
 }
 
+/** The decimals of a hint belong to its unit. */
+function pastFormatOf(row: ValueRow, unit = ''): ShownFormat {
+  return { unit, isNumber: true, decimals: unit === (row.unit ?? '') ? row.decimals : undefined }
+}
+
+/** @param props `units` has those of each line. */
+function UnitChange({ units }: { readonly units: readonly string[][] }): VNode | null {
+  const names = units.find(({ length }) => length > 1)?.map((unit) => unit || 'none')
+  if (names === undefined) return null
+  return <p class="since warn">The unit changes in this plot: {plain(names.join(', '), 100)}</p>
+}
+
 type PlotProps = Pick<PaneProps, 'pageState'> & { readonly plot: Plot }
 
 interface TitleProps extends PlotProps, Pick<PaneProps, 'viewModel'> {
   /** The time under the pointer. */
   readonly pointedAt: number | undefined
+  /** Those of the points that are drawn. */
+  readonly units: readonly string[]
 }
 
-function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
+function Title({ pageState, viewModel, plot, pointedAt, units }: TitleProps): VNode {
   const { table, plots } = pageState
   const { key, rows } = plot
   const [warning, setWarning] = useState('')
 
   const zoomIn = (): void => {
-    // The first zoom keeps the right half, so that the latest points stay visible.
-    plots.move(plots.zoom ? [0.25, -0.25] : [0.5, 0], viewModel.now)
+    plots.zoomIn(viewModel.now)
     pageState.change({})
   }
 
@@ -141,8 +173,7 @@ function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
     pageState.change({})
   }
 
-  const units = new Set(rows.map(({ unit }) => unit))
-  const [unit] = units.size === 1 ? units : []
+  const [unit] = new Set(units).size === 1 ? units : []
   const titles = new Set(rows.map(({ title }) => title))
   const [title = key] = titles.size === 1 ? titles : []
 

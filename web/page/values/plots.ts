@@ -5,6 +5,7 @@ import {
   type LinePart,
   type LineQuery,
   type PointsQuery,
+  type UnitRun,
   type ValueRow,
 } from '../../shared/values.ts'
 import { inOrder } from '../text-formatting.ts'
@@ -33,6 +34,14 @@ const ZOOM_MS = { min: 3_000, max: 604_800_000 }
 
 /** A span of time, on the clock of the view model. */
 export type Period = Pick<PointsQuery, 'fromAt' | 'toAt'>
+
+export interface PlotData {
+  readonly times: number[]
+  /** For each row, its number at each time. */
+  readonly lines: (number | null)[][]
+  /** The unit that each of these numbers was set with. */
+  readonly units: (string | undefined)[][]
+}
 
 /** The plot of one key, with a line for each node. */
 export class Plot {
@@ -79,6 +88,8 @@ export class Plots {
    */
   readonly #revisions = new WeakMap<ValueRow, number | undefined>()
   #askedAt = 0
+  /** Whether the zoom has reached the latest data when it was set. */
+  #isZoomedToLatest = false
 
   constructor(table: SortedTable) {
     this.#table = table
@@ -125,6 +136,14 @@ export class Plots {
     const spanMs = Math.max(ZOOM_MS.min, Math.min(ZOOM_MS.max, period.toAt - period.fromAt))
     const toAt = Math.min(now, (period.fromAt + period.toAt + spanMs) / 2)
     this.zoom = { fromAt: toAt - spanMs, toAt }
+    this.#isZoomedToLatest = period.toAt >= now
+  }
+
+  /** Keeps the latest data in view if it is, and else the middle. */
+  zoomIn(now: number): void {
+    const hasLatest = this.zoom === undefined || this.#isZoomedToLatest
+    this.move(hasLatest ? [0.5, 0] : [0.25, -0.25], now)
+    this.#isZoomedToLatest = hasLatest
   }
 
   /** Pans or zooms: moves each end of the period by a fraction of its length. */
@@ -163,20 +182,22 @@ export class Plots {
   }
 
   take(parts: readonly LinePart[]): void {
-    for (const [id, stepMs, first, added] of parts) {
-      const [, hadMs, begin = 0, numbers = []] = this.#lines.get(id) ?? []
+    for (const [id, stepMs, first, added, addedUnits] of parts) {
+      const [, hadMs, begin = 0, numbers = [], units = []] = this.#lines.get(id) ?? []
       const end = 2 * (first - begin)
       const isJoined = hadMs === stepMs && end >= 0 && end <= numbers.length
       const kept = isJoined ? numbers.slice(0, end).slice(-2 * FINE_STEPS) : []
-      this.#lines.set(id, [id, stepMs, first - kept.length / 2, kept.concat(added)])
+      const keptFirst = first - kept.length / 2
+      const keptUnits = isJoined ? units.filter(([step]) => step < first) : []
+      const runs = joinRuns(keptUnits, addedUnits, keptFirst)
+      this.#lines.set(id, [id, stepMs, keptFirst, kept.concat(added), runs])
       const row = this.#table.rows.get(id)
       if (row !== undefined) this.#revisions.set(row, this.#asked.get(row))
     }
     this.version++
   }
 
-  /** The times of a plot, and the numbers of each of its rows at these times. */
-  dataOf({ rows, stepCount }: Plot, now: number): { times: number[]; lines: (number | null)[][] } {
+  dataOf({ rows, stepCount }: Plot, now: number): PlotData {
     const { stepMs, last } = this.#stepsOf(stepCount, now)
     const parts = rows.map(({ id }) => this.#lines.get(id))
     const ends = parts.flatMap((part) => (part?.[1] === stepMs ? part[2] + part[3].length / 2 : []))
@@ -187,7 +208,14 @@ export class Plots {
         part?.[1] === stepMs ? (part[3][2 * (first - part[2]) + index] ?? null) : null,
       ),
     )
-    return { times, lines }
+    const units = lines.map((numbers, line) =>
+      numbers.map((number, index) =>
+        number === null
+          ? undefined
+          : parts[line]?.[4].findLast(([step]) => step <= first + index / 2)?.[1],
+      ),
+    )
+    return { times, lines, units }
   }
 
   #stepsOf(stepCount: number, now: number): Record<'stepMs' | 'last', number> {
@@ -209,4 +237,15 @@ export class Plots {
     }
     this.#lines = lines
   }
+}
+
+/** Leaves out the runs that change nothing, and those that end before the step `first`. */
+function joinRuns(
+  earlier: readonly UnitRun[],
+  later: readonly UnitRun[],
+  first: number,
+): UnitRun[] {
+  return [...earlier, ...later]
+    .filter(([, unit], index, all) => unit !== all[index - 1]?.[1])
+    .filter((_, index, all) => (all[index + 1]?.[0] ?? Number.POSITIVE_INFINITY) > first)
 }

@@ -5,7 +5,9 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { NodeClock } from '../../../src/base/node-clock.ts'
+import { withoutOwnSecrets } from '../../../src/base/secret-redaction.ts'
 import { UsageError } from '../../../src/index.ts'
+import type { DownloadEnd, Findings } from '../../shared/operations.ts'
 import { HttpError } from '../http-error.ts'
 import { type Part, writeRangeHead } from '../range-requests.ts'
 import type { ListedOffer } from './offered-files.ts'
@@ -31,6 +33,10 @@ const RUNNING_MAX = 6
  */
 const STALL_MS = 120_000
 const BUSY = `${RUNNING_MAX} downloads are running: try again when one has ended`
+/** A browser asks for the file as soon as it has the ticket. */
+const BEGIN_MS = 30_000
+const NOT_BEGUN = 'the browser has not asked for the file: check whether it blocks downloads'
+const BROKEN = 'the download has stopped, so the file is incomplete'
 
 /** What a ticket is for. */
 interface Download {
@@ -42,12 +48,24 @@ interface Download {
   /** Only a download with an ETag can be resumed with a range request. */
   readonly etag: string | undefined
   read(signal: AbortSignal, start: number): AsyncIterable<Uint8Array>
+  /** What the last read() has found. */
+  findings?(): Findings
+}
+
+interface Ticket {
+  readonly download: Download
+  /** The end of its first response. */
+  readonly ended: Promise<DownloadEnd>
+  readonly end: (end: DownloadEnd) => void
+  /** Infinite once the browser has asked for it. */
+  beginBy: number
+  expiresAt: number
 }
 
 /** The downloads of one server. */
 export class Downloads {
   readonly #clock: NodeClock
-  readonly #tickets = new Map<string, Download & { readonly endsAt: number }>()
+  readonly #tickets = new Map<string, Ticket>()
   /** The tickets of the responses that are being sent, the oldest first. */
   readonly #running = new Map<ServerResponse, string>()
 
@@ -68,39 +86,71 @@ export class Downloads {
   /** Like allow(), for any content. */
   add(download: Download): string {
     if (this.#running.size >= RUNNING_MAX) throw new UsageError(BUSY)
-    const ticket = randomBytes(16).toString('hex')
-    const sources = new Set([download, ...this.#tickets.values()].map(({ source }) => source))
+    const others = Array.from(this.#tickets.values(), (each) => each.download)
+    const sources = new Set([download, ...others].map(({ source }) => source))
     if (this.#tickets.size >= TICKETS_MAX || sources.size > SOURCES_MAX)
       throw new UsageError(TOO_MANY)
-    this.#renew(ticket, download)
-    return ticket
+
+    let end: Ticket['end'] = () => {}
+    const ended = new Promise<DownloadEnd>((resolve) => {
+      end = resolve
+    })
+    const now = this.#clock.now()
+    const id = randomBytes(16).toString('hex')
+    this.#tickets.set(id, {
+      download,
+      ended,
+      end,
+      beginBy: now + BEGIN_MS,
+      expiresAt: now + TICKET_MS,
+    })
+    return id
+  }
+
+  /** @throws UsageError if there is no such ticket. */
+  endOf(id: string): Promise<DownloadEnd> {
+    const ticket = this.#tickets.get(id)
+    if (ticket === undefined) throw new UsageError('no such download has begun')
+    return ticket.ended
   }
 
   handleBeat(now: number): void {
-    for (const [ticket, { endsAt }] of this.#tickets)
-      if (endsAt <= now) this.#tickets.delete(ticket)
+    for (const [id, { end, beginBy, expiresAt }] of this.#tickets) {
+      if (beginBy <= now) end(failure(NOT_BEGUN))
+      if (expiresAt <= now) this.#tickets.delete(id)
+    }
   }
 
   /**
    * Answers a GET or HEAD for a ticket.
    * @throws HttpError, only before it has written anything.
    */
-  async answer(ticket: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const download = this.#tickets.get(ticket)
-    if (download === undefined) {
+  async answer(id: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const ticket = this.#tickets.get(id)
+    if (ticket === undefined) {
       throw new HttpError(404, 'this link is too old: begin the download again on the page')
     }
-    if (this.#running.size >= RUNNING_MAX && 'range' in request.headers) this.#endOldest(ticket)
-    if (this.#running.size >= RUNNING_MAX) throw new HttpError(503, BUSY)
-    const part = writeHead(request, response, download)
+    if (this.#running.size >= RUNNING_MAX && 'range' in request.headers) this.#endOldest(id)
+    if (this.#running.size >= RUNNING_MAX) {
+      ticket.end(failure(BUSY))
+      throw new HttpError(503, BUSY)
+    }
+
+    const part = writeHead(request, response, ticket.download)
     response.flushHeaders()
-    this.#running.set(response, ticket)
+    if (request.method === 'HEAD') return void response.end()
+
+    ticket.beginBy = Number.POSITIVE_INFINITY
+    this.#running.set(response, id)
     try {
-      if (request.method !== 'HEAD' && part.length > 0) {
-        await this.#send(ticket, download, part, response)
-      }
+      if (part.length > 0) await this.#send(ticket, part, response)
       response.end()
-    } catch {
+      ticket.end({ isWhole: true, notes: [], coverage: [], ...ticket.download.findings?.() })
+    } catch (error) {
+      const reasons = response.destroyed
+        ? []
+        : [withoutOwnSecrets(String((error as Error).message))]
+      ticket.end(failure(BROKEN, ...reasons))
       // The browser misses the end of the response, so it reports a failure.
       response.destroy()
     } finally {
@@ -112,21 +162,12 @@ export class Downloads {
    * Ends the stale response of a resumed download. The browser notices a broken WiFi first, and the
    * server would wait until STALL_MS.
    */
-  #endOldest(ticket: string): void {
-    const [response] = [...this.#running].find(([, each]) => each === ticket) ?? []
+  #endOldest(id: string): void {
+    const [response] = [...this.#running].find(([, each]) => each === id) ?? []
     if (response !== undefined) this.#running.delete(response.destroy())
   }
 
-  #renew(ticket: string, download: Download): void {
-    this.#tickets.set(ticket, { ...download, endsAt: this.#clock.now() + TICKET_MS })
-  }
-
-  async #send(
-    ticket: string,
-    download: Download,
-    { start, length }: Part,
-    response: ServerResponse,
-  ): Promise<void> {
+  async #send(ticket: Ticket, { start, length }: Part, response: ServerResponse): Promise<void> {
     const ending = new AbortController()
     const { signal } = ending
     const abort = (): void => ending.abort()
@@ -135,8 +176,8 @@ export class Downloads {
     let cancel = this.#clock.schedule(STALL_MS, abort)
     let left = length
     try {
-      for await (const bytes of download.read(signal, start)) {
-        this.#renew(ticket, download)
+      for await (const bytes of ticket.download.read(signal, start)) {
+        ticket.expiresAt = this.#clock.now() + TICKET_MS
         if (!response.write(bytes.subarray(0, left))) await once(response, 'drain', { signal })
         left -= bytes.length
         if (left <= 0) return
@@ -147,6 +188,10 @@ export class Downloads {
       cancel()
     }
   }
+}
+
+function failure(...notes: string[]): DownloadEnd {
+  return { isWhole: false, notes, coverage: [] }
 }
 
 function writeHead(request: IncomingMessage, response: ServerResponse, download: Download): Part {

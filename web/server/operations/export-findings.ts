@@ -1,7 +1,7 @@
 // Collects what an export covers and lacks, for the page.
 
 import type { ExportFeedOptions } from '../../../src/libraries/feeds/index.ts'
-import type { Findings } from '../../shared/feeds.ts'
+import type { Findings } from '../../shared/operations.ts'
 
 const NOTES_MAX = 50
 const WRITERS_MAX = 500

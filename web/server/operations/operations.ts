@@ -79,7 +79,7 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
     },
   },
   feedHistory: { needed: { feedHistory: objectOf({ needed: { ...RANGE, every: NAME } }) } },
-  exportNotes: { needed: { exportNotes: NAME } },
+  downloadEnd: { needed: { downloadEnd: NAME } },
   dismiss: { needed: { dismiss: TEXT } },
   restoreDismissed: { needed: { restoreDismissed: TRUE } },
   readValue: { needed: { readValue: TEXT, expires: TEXT } },
@@ -149,8 +149,8 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return tails.get(value as string)
         case 'feedExport':
           return feedExports.begin(value as ExportQuery)
-        case 'exportNotes':
-          return feedExports.outcomeOf(value as string)
+        case 'downloadEnd':
+          return downloads.endOf(value as string)
         case 'feedHistory':
           return feedExports.historyOf(value as HistoryQuery)
         case 'mapCheck':

@@ -1,7 +1,7 @@
 // The history of numbers, in bounded memory. The older a part is, the fewer of its points are kept,
 // but peaks and gaps stay.
 
-import type { Point, PointsQuery } from '../../shared/values.ts'
+import type { Point, PointsQuery, UnitRun } from '../../shared/values.ts'
 
 /** The most points in all series together. A point takes 16 bytes, or 24 with a unit. */
 const POINTS_MAX = 1_000_000
@@ -31,16 +31,18 @@ export class ValueHistory {
     this.#pointsMax = pointsMax
   }
 
-  /** Adds a point at `at`, and removes any later points of the series. */
+  /** Like add(), for a point that is no reading. It is left out if it would change nothing. */
+  hold(series: Series, at: number, number: number, unit = ''): void {
+    this.#rewind(series, at)
+    if (series.points.at(-1) !== number) this.add(series, at, number, unit)
+  }
+
+  /** Adds a reading at `at`, and removes any later points of the series. A gap begins only once. */
   add(series: Series, at: number, number: number, unit = ''): void {
+    this.#rewind(series, at)
     const { points } = series
-    for (; points.at(-2)! > at; this.#count--) {
-      points.length -= 2
-      series.units?.pop()
-    }
     fillUnit(series, unit)
-    const hasUnit = Number.isNaN(number) || (series.units?.at(-1) ?? '') === unit
-    if (Object.is(points.at(-1) ?? Number.NaN, number) && hasUnit) return
+    if (Number.isNaN(number) && Number.isNaN(points.at(-1) ?? Number.NaN)) return
     points.push(at, number)
     series.units?.push(unit)
     this.#all.add(series)
@@ -87,23 +89,47 @@ export class ValueHistory {
     series.thinnedAt = undefined
   }
 
+  #rewind(series: Series, at: number): void {
+    for (; series.points.at(-2)! > at; this.#count--) {
+      series.points.length -= 2
+      series.units?.pop()
+    }
+  }
+
   /**
    * Downsamples a series to three quarters of `countMax`, so that it rarely has to be thinned
-   * again.
+   * again. Repeated readings go first, because the line looks the same without them.
    */
   #thin(series: Series, now: number, countMax: number): void {
     const before = series.points.length
-    for (let detail = countMax / 16; series.points.length / 2 > 0.75 * countMax; detail /= 1.5) {
-      const { points, units } = series
-      const kept = thinned(points, now, detail)
-      const droppedAt = latestDropped(points, kept)
-      if (droppedAt !== undefined)
-        series.thinnedAt = Math.max(droppedAt, series.thinnedAt ?? droppedAt)
-      series.points = kept.flatMap((index) => [points[index]!, points[index + 1]!])
-      series.units = units && kept.map((index) => units[index / 2]!)
-    }
+    const excess = (): number => series.points.length / 2 - 0.75 * countMax
+    if (excess() > 0) keepOnly(series, withoutRepeats(series, excess()))
+    for (let detail = countMax / 16; excess() > 0; detail /= 1.5)
+      keepOnly(series, thinned(series.points, now, detail))
     this.#count -= (before - series.points.length) / 2
   }
+}
+
+/** @param kept sorted indexes. */
+function keepOnly(series: Series, kept: readonly number[]): void {
+  const { points, units } = series
+  const droppedAt = latestDropped(points, kept)
+  if (droppedAt === undefined) return
+  series.thinnedAt = Math.max(droppedAt, series.thinnedAt ?? droppedAt)
+  series.points = kept.flatMap((index) => [points[index]!, points[index + 1]!])
+  series.units = units && kept.map((index) => units[index / 2]!)
+}
+
+/** The indexes to keep if up to `count` of the oldest repetitions are dropped. */
+function withoutRepeats({ points, units }: Series, count: number): number[] {
+  const kept: number[] = []
+  for (let index = 0; index < points.length; index += 2) {
+    const isRepeat =
+      points[index + 1] === points[index - 1] && units?.[index / 2] === units?.[index / 2 - 1]
+    const droppedCount = index / 2 - kept.length
+    if (!isRepeat || droppedCount >= count) kept.push(index)
+  }
+  return kept
 }
 
 /** The time of the latest point whose index is not among `kept`, which is sorted. */
@@ -172,23 +198,27 @@ function survey(
   return { low, high, gap, end }
 }
 
-/** The numbers of a `LinePart`, for the steps from `first` to `last`. */
+/** The numbers and units of a `LinePart`, for the steps from `first` to `last`. */
 export function sample(
-  { points }: Series,
+  { points, units }: Series,
   { stepMs, first, last }: Record<'stepMs' | 'first' | 'last', number>,
-): (number | null)[] {
+): { readonly numbers: (number | null)[]; readonly runs: UnitRun[] } {
   const numbers: (number | null)[] = []
+  const runs: UnitRun[] = []
   let index = points.length
   while (index > 0 && points[index - 2]! >= first * stepMs) index -= 2
   for (let step = first; step <= last; step++) {
     const { low, high, end } = survey(points, index, (step + 1) * stepMs)
-    for (const at of low < 0 ? [end - 2, end - 2] : [Math.min(low, high), Math.max(low, high)]) {
+    const chosen = low < 0 ? [end - 2, end - 2] : [Math.min(low, high), Math.max(low, high)]
+    for (const [half, at] of chosen.entries()) {
       const number = points[at + 1] ?? Number.NaN
       numbers.push(Number.isNaN(number) ? null : number)
+      const unit = units?.[at / 2] ?? ''
+      if (!Number.isNaN(number) && unit !== runs.at(-1)?.[1]) runs.push([step + half / 2, unit])
     }
     index = end
   }
-  return numbers
+  return { numbers, runs }
 }
 
 /** The points of a span of time, beginning with the one that holds at its start. */

@@ -157,7 +157,7 @@ export class ValueTable {
       if (isFailure && id !== 0 && points.length > 0)
         readings.set(path, { ...whole, hintPath: reading.hintPath })
       else {
-        this.#addPoint(entry, now, Number.NaN)
+        this.#history.hold(entry, pointTimeOf(entry, now), Number.NaN)
         this.#hide(entry, this.#deleted)
       }
     }
@@ -190,6 +190,9 @@ export class ValueTable {
     for (const entry of this.#entriesOf(node)) {
       if (entry.id === 0) continue
       fillUnit(entry, unitOf(entry))
+      // The latest value may have arrived before the validator that it was set with.
+      if (entry.latest?.unit === '') this.#history.setUnit(entry, entry.datedAt, unitOf(entry))
+      entry.revision++
       this.#show(entry)
     }
   }
@@ -318,9 +321,9 @@ export class ValueTable {
       if (entry === undefined || count > REPLY_NUMBERS_MAX) continue
       const last = Math.min(until, Math.floor(now / stepMs))
       const first = Math.max(wanted, last - STEPS_MAX)
-      const numbers = sample(entry, { stepMs, first, last })
+      const { numbers, runs } = sample(entry, { stepMs, first, last })
       count += numbers.length
-      parts.push([id, stepMs, first, numbers])
+      parts.push([id, stepMs, first, numbers, runs])
     }
     return parts
   }
@@ -337,7 +340,7 @@ export class ValueTable {
   #addValue(entry: Entry, at: number, now: number): void {
     const { latest, datedAt, reading } = entry
     if (latest && losesHint(latest, now)) this.#history.setUnit(entry, datedAt, latest.unit)
-    this.#addPoint(entry, at, reading.number ?? Number.NaN)
+    this.#history.add(entry, pointTimeOf(entry, at), reading.number ?? Number.NaN, unitOf(entry))
     entry.datedAt = Math.max(datedAt, at)
     entry.latest = { at: now, unit: unitOf(entry) }
   }
@@ -346,18 +349,10 @@ export class ValueTable {
   #amend(entry: Entry, at: number, number: number): void {
     const lastAt = entry.points.at(-2)
     const { length } = entry.points
-    this.#addPoint(entry, at, number)
+    this.#history.hold(entry, pointTimeOf(entry, at), number, unitOf(entry))
     if (entry.id === 0 || (entry.points.at(-2) === lastAt && entry.points.length === length)) return
     entry.revision++
     this.#show(entry)
-  }
-
-  /**
-   * Adds a point, but never before the latest value, so that values stay in the order in which they
-   * were set, whatever their ages.
-   */
-  #addPoint(entry: Entry, at: number, number: number): void {
-    this.#history.add(entry, Math.max(entry.datedAt, Math.round(at)), number, unitOf(entry))
   }
 
   /**
@@ -394,6 +389,7 @@ export class ValueTable {
         if (entry.id === 0 || key + entry.reading.hintPath !== name) continue
         const unit = unitOf(entry)
         fillUnit(entry, unit)
+        if (unit !== formerUnit) entry.revision++
         if (unit !== formerUnit && entry.latest && takesHint(entry.latest, now))
           this.#history.setUnit(entry, entry.datedAt, unit)
         this.#show(entry)
@@ -477,6 +473,14 @@ function adopt(entry: Entry): Entry {
   const { owner, key, path } = entry
   owner.entries.set(key, (owner.entries.get(key) ?? new Map<string, Entry>()).set(path, entry))
   return entry
+}
+
+/**
+ * The time of a new point. It is never before the latest value, so that values stay in the order in
+ * which they were set, whatever their ages.
+ */
+function pointTimeOf({ datedAt }: Entry, at: number): number {
+  return Math.max(datedAt, Math.round(at))
 }
 
 function formatFor({ owner, key, reading }: Entry): Format & Pick<ValueRow, 'title'> {
