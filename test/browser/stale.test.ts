@@ -6,6 +6,7 @@ import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows, type } from '../support/browser.ts'
 import { startChild } from '../support/child.ts'
 import { newFolder } from '../support/folders.ts'
+import { eventually } from '../support/heard.ts'
 
 const SENSOR = `
   import { createRequire } from 'node:module'
@@ -17,6 +18,10 @@ const SENSOR = `
   const keys = { limit: z.number().default(60) }
   const map = await require('lyre/maps').openMap(lyre, 'settings', { keys, findMs: 0 })
   await map.set('limit', 50)
+  const { defineService, serve } = require('lyre/services')
+  serve(lyre, defineService('fan'), { clean() {}, run: (isOn) => lyre.set('fan', isOn) })
+  lyre.set('homeassistant/fan', { call: 'fan.run' })
+  lyre.set('fan', false)
   lyre.set('humidity', 71)`
 
 t.test('a reading of a node that does not answer never looks live', async (t) => {
@@ -48,10 +53,29 @@ t.test('a reading of a node that does not answer never looks live', async (t) =>
     t.same(await barriersOf(page), [])
   })
 
+  await t.test('the button of its method is disabled', async (t) => {
+    t.ok(await page.getByRole('button', { name: 'fan.clean' }).isDisabled())
+  })
+
   await t.test('all is live again when the node answers', async (t) => {
     sensor.kill('SIGCONT')
     await setting('enabled').waitFor()
     t.equal(await colour(), liveColour)
+  })
+
+  await t.test('a tap names the node that did not answer, until that is back', async (t) => {
+    sensor.kill('SIGSTOP')
+    await page.getByRole('switch').dispatchEvent('click')
+    const failure = card.getByRole('alert')
+    t.equal(await failure.textContent(), 'sensor did not answer. It may have acted or not.')
+    await page.getByRole('button', { name: 'Operate' }).click()
+    await shows(page, 'Services', 'No answer from sensor')
+    t.ok(await page.getByRole('button', { name: 'Call', exact: true }).isDisabled())
+
+    await page.getByRole('button', { name: 'Overview' }).click()
+    await failure.waitFor()
+    sensor.kill('SIGCONT')
+    await t.resolves(failure.waitFor({ state: 'detached' }))
   })
 
   await t.test('no reading looks live without the server', async (t) => {
@@ -59,5 +83,12 @@ t.test('a reading of a node that does not answer never looks live', async (t) =>
     await shows(page, 'What is wrong', 'No connection')
     t.not(await colour(), liveColour)
     t.match(await card.innerText(), 'ago')
+  })
+
+  await t.test('ages go on counting without the server', async (t) => {
+    const age = page.locator('.verdict li', { hasText: 'too humid' }).locator('small')
+    const seconds = async () => Number(/\d+/.exec(await age.textContent())[0])
+    const before = await seconds()
+    await t.resolves(eventually('3 s have passed', async () => (await seconds()) >= before + 3))
   })
 })

@@ -4,15 +4,18 @@ import { mock } from 'node:test'
 import t from 'tap'
 import * as z from 'zod'
 import { NetworkError, typedValues } from '../../src/index.ts'
-import { defineService, serve } from '../../src/libraries/services/index.ts'
+import { CallError, defineService, serve } from '../../src/libraries/services/index.ts'
 import { ControlCalls } from '../../web/page/controls/control-calls.ts'
 import { RecentControls } from '../../web/page/controls/recent-controls.ts'
+import { whyUnanswered } from '../../web/page/operations/call-failures.ts'
 import { isOverdue, START_MS, startDeadline } from '../../web/page/operations/start-deadline.ts'
 import { programsOf } from '../../web/page/overview/programs.ts'
 import { adviceOn } from '../../web/server/form-advice.ts'
 import { OwnCaller, PageCalls } from '../../web/server/operations/page-calls.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { wordingOf } from '../../web/server/view-models/value-fields.ts'
+import { errorFromData, errorToData } from '../../web/shared/json-encoding.ts'
+import { UNSENT } from '../../web/shared/operations.ts'
 import { TABLE_START } from '../../web/shared/values.ts'
 import { simulatedDevices } from '../support/devices.ts'
 import { wholeList } from '../support/list-patterns.ts'
@@ -163,6 +166,59 @@ t.test('a tap starts in time or never, and may then run for long', async (t) => 
   simulation.heal()
   await simulation.run(40_000)
   t.equal(startCount, 1)
+})
+
+t.test('a failed tap says that nothing was switched only if it was never sent', async (t) => {
+  const { simulation, host, ada } = await start(t)
+  const failing = (code) => () =>
+    Promise.reject(Object.assign(new Error('the motor is away'), { code }))
+  const hang = () => new Promise(() => {})
+  serve(
+    ada,
+    defineService('blind'),
+    { hang, a: failing('unserved'), b: failing(UNSENT), c: failing('exit') },
+    { onError() {} },
+  )
+  const calls = new PageCalls(host, new OwnCaller(host))
+  let id = 0
+  const tap = (method) => {
+    const startBy = host.clock.uptime() + START_MS
+    return calls
+      .invoke({ id: ++id, node: ada.uuid, service: 'blind', method, args: [], startBy })
+      .catch((error) => whyUnanswered(errorFromData(errorToData(error)), 'pi-2'))
+  }
+
+  for (const method of ['a', 'b', 'c'])
+    t.equal(await simulation.runUntil(tap(method)), undefined, 'the handler has run')
+  const started = tap('hang')
+  await simulation.run(1_000)
+  simulation.crash(ada, { by: 'power' })
+  const unsure = 'pi-2 did not answer. It may have acted or not.'
+  t.strictSame(await simulation.runUntil(Promise.all([started, tap('hang')])), [unsure, unsure])
+  t.equal(await simulation.runUntil(tap('hang')), 'pi-2 did not answer. Nothing was switched.')
+})
+
+t.test('a missing answer is shown until the machine is back, and a refusal stays', async (t) => {
+  for (const [error, staysAfterReturn] of [
+    [new CallError(UNSENT, 'not here'), false],
+    [new Error('jammed'), true],
+  ]) {
+    const calls = new ControlCalls(
+      () => Promise.reject(error),
+      () => {},
+    )
+    await calls.send({ service: 'room', method: 'set' }, [1])
+    const isShown = ([isHere, now]) => {
+      calls.handlePresence(isHere, now)
+      return calls.failure !== undefined
+    }
+    const moments = [
+      [true, 50_000],
+      [false, 100_000],
+      [true, 101_000],
+    ]
+    t.strictSame(moments.map(isShown), [true, true, staysAfterReturn])
+  }
 })
 
 t.test('without an answer, the page drops a waiting tap and notices a silent server', async (t) => {

@@ -164,7 +164,11 @@ function Details(props: PaneProps): VNode {
                   {rows.map(([key]) =>
                     heading === 'Services' && canCall ? (
                       <li key={key} class="callable">
-                        <button type="button" onClick={() => operate(key)}>
+                        <button
+                          type="button"
+                          disabled={condition !== 'here' || !pageState.isConnected}
+                          onClick={() => operate(key)}
+                        >
                           <Icon name="play" />
                           <span class="spoken">Call </span>
                           {label(key, 255)}

@@ -21,6 +21,8 @@ export type PageViewModel = ViewModel & PageFacts
 type RunPlace = Pick<ViewQuery, 'at' | 'step' | 'move'>
 
 const REFRESH_MS = 200
+/** Without a connection, only this timer draws the page again, with its new ages. */
+const TICK_MS = 1_000
 /** A smaller change of the offset is noise, which must not make the times on the page flicker. */
 const OFFSET_NOISE_MS = 100
 
@@ -81,6 +83,7 @@ export class PageState {
       },
     })
     this.#large.onchange = () => this.change({})
+    setInterval(() => this.isConnected || this.#update(), TICK_MS)
     void this.#follow()
   }
 

@@ -47,7 +47,9 @@ export function Page({ pageState, chat }: Omit<PaneProps, 'viewModel'>): VNode {
     )
   }
 
-  const props = { pageState, chat, viewModel }
+  // Ages go on counting without a connection.
+  const now = isConnected || viewModel.run ? viewModel.now : pageState.serverNow
+  const props = { pageState, chat, viewModel: { ...viewModel, now } }
   const { room } = viewModel
   if (room === null && pageState.pane === 'chat') pageState.pane = pageState.middle
   const sides = SIDES.filter((side) => side !== 'chat' || room !== null)

@@ -161,6 +161,11 @@ export interface Invocation {
   readonly startBy?: number | undefined
 }
 
+/** The code of a call that has never left the server, because its node was not there. */
+export const UNSENT = 'unsent'
+/** The code of a call that may have been sent, and has got no answer. */
+export const UNANSWERED = 'unanswered'
+
 /** A result for a user. */
 export interface ShownValue {
   readonly text: string

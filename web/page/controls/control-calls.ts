@@ -3,6 +3,7 @@
 import type { ControlValue } from '../../shared/controls.ts'
 import type { CallReply, Invocation } from '../../shared/operations.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
+import { whyUnanswered } from '../operations/call-failures.ts'
 import { redrawWhenOverdue, START_MS } from '../operations/start-deadline.ts'
 
 type Target = Pick<Invocation, 'node' | 'service' | 'method' | 'startBy'>
@@ -18,13 +19,16 @@ interface Input {
 /** Controls share the ids of a tab's calls with the Operate view, which counts from 1. */
 let lastId = 2 ** 30
 
-const UNANSWERED = 'The device did not answer. It may have acted or not.'
 const DROPPED = 'Your last input was not sent, because the one before it had not finished.'
 
 /** A value that is set this close to the end of a call may come from the call itself. */
 const OWN_CHANGE_MS = 250
+/** Time to read that a machine did not answer, even if it is back at once. */
+const READING_MS = 10_000
 
 export class ControlCalls {
+  /** The name of the machine that gets the calls. */
+  machine = ''
   /** Why the latest call has failed. */
   failure: string | undefined
   /** The id of the open call. */
@@ -36,6 +40,8 @@ export class ControlCalls {
   #endedAt = 0
   /** The text of the control's value. */
   #value: string | undefined
+  /** Set if the failure is that the machine did not answer. `shownAt` is when it was first drawn. */
+  #absence: { shownAt?: number } | undefined
   #dropTimer: ReturnType<typeof setTimeout> | undefined
   readonly #request: (command: TabLine) => Promise<CallReply>
   readonly #update: () => void
@@ -48,7 +54,7 @@ export class ControlCalls {
   /** Repeating the input of the open call, as a double tap does, makes no second call. */
   async send(target: Target, args: Arguments, renew?: Input['renew']): Promise<void> {
     this.#dropWaiting()
-    this.failure = undefined
+    this.#setFailure(undefined)
     if (this.sent === undefined || this.sent.args[0] !== args[0])
       this.#wait({ target, args, renew })
     this.#update()
@@ -59,12 +65,9 @@ export class ControlCalls {
       const startBy = next.renew?.()
       this.sent = startBy === undefined ? next : { ...next, target: { ...next.target, startBy } }
       this.#dropWaiting()
-      this.failure = undefined
+      this.#setFailure(undefined)
       const stopTimer = redrawWhenOverdue(this.#update)
-      await this.#call(this.sent).catch((error) => {
-        this.failure = explain(error)
-        if (this.failure === UNANSWERED) this.#dropWaiting()
-      })
+      await this.#call(this.sent).catch((error) => this.#fail(error))
       stopTimer()
     }
     this.sent = undefined
@@ -76,8 +79,15 @@ export class ControlCalls {
   /** A failure is outdated once the value has changed after it. */
   handleValue(text: string, ageMs: number): void {
     const isLater = performance.now() - ageMs > this.#endedAt + OWN_CHANGE_MS
-    if (text !== this.#value && isLater && this.sent === undefined) this.failure = undefined
+    if (text !== this.#value && isLater && this.sent === undefined) this.#setFailure(undefined)
     this.#value = text
+  }
+
+  /** Call this for each drawing. A missing answer is outdated once the machine is back. */
+  handlePresence(isHere: boolean, now: number): void {
+    if (this.#absence === undefined) return
+    this.#absence.shownAt ??= now
+    if (isHere && now - this.#absence.shownAt >= READING_MS) this.#setFailure(undefined)
   }
 
   /** Ends the open call, and drops the input that waits. */
@@ -88,12 +98,27 @@ export class ControlCalls {
     this.#request({ cancelCall: this.openId }).catch(() => {})
   }
 
+  #fail(error: Error & { readonly reason?: string }): void {
+    const absence = whyUnanswered(error, this.machine)
+    // A control has only one argument.
+    const reason = (error.reason ?? error.message).replaceAll('arguments[0]: ', '')
+    this.#setFailure(absence ?? `Failed: ${reason}`)
+    if (absence === undefined) return
+    this.#absence = {}
+    this.#dropWaiting()
+  }
+
+  #setFailure(text: string | undefined): void {
+    this.failure = text
+    this.#absence = undefined
+  }
+
   #wait(input: Input): void {
     this.#waiting = input
     this.#dropTimer = setTimeout(() => {
       if (input.renew?.() !== undefined) return this.#wait(input)
       this.#dropWaiting()
-      this.failure = DROPPED
+      this.#setFailure(DROPPED)
       this.#update()
     }, START_MS)
   }
@@ -111,12 +136,4 @@ export class ControlCalls {
     // A method that streams its progress runs only while it is read.
     while (reply.step === 'value') reply = await this.#request({ nextOf: id })
   }
-}
-
-/** Reads fields and not classes, because the errors come from another script. */
-function explain(error: Error & { code?: string; reason?: string }): string {
-  const { name, code, message, reason = message } = error
-  if (name === 'NetworkError' || code === 'exit' || code === 'cancelled') return UNANSWERED
-  // A control has only one argument.
-  return `Failed: ${reason.replaceAll('arguments[0]: ', '')}`
 }

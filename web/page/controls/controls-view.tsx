@@ -3,6 +3,7 @@
 import { render, type VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Control } from '../../shared/controls.ts'
+import { machineNameOf } from '../node-conditions.ts'
 import { isOverdue, startDeadline, UNREACHABLE } from '../operations/start-deadline.ts'
 import { programKeysOf } from '../overview/program-keys.ts'
 import type { Program } from '../overview/programs.ts'
@@ -63,6 +64,11 @@ function ControlRow(props: ControlProps): VNode {
   const rows = program.rows.filter((each) => each === row || each.key.startsWith(`${key}[`))
   const setAt = Math.max(...rows.map((each) => each.setAt))
   calls.handleValue(rows.map(({ text }) => text).join(), pageState.serverNow - setAt)
+  calls.handlePresence(
+    pageState.isConnected && program.node.condition === 'here',
+    performance.now(),
+  )
+  calls.machine = machineNameOf(program.node)
 
   const isBusy = calls.openId !== undefined
   const isSlow = useIsSlow(calls.openId)

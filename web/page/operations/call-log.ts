@@ -3,6 +3,7 @@
 import type { CallError } from '../../../src/libraries/services/errors.ts'
 import type { CallReply, Invocation, ShownValue } from '../../shared/operations.ts'
 import type { PageState } from '../page-state.ts'
+import { whyUnanswered } from './call-failures.ts'
 import type { CallForm, CallRequest } from './call-form.ts'
 import { redrawWhenOverdue, startDeadline } from './start-deadline.ts'
 
@@ -98,7 +99,7 @@ export class CallLog {
         this.calls = this.calls.filter((each) => each !== call)
       } else await this.#follow(call, reply)
     } catch (error) {
-      if (isOpen(call)) Object.assign(call, failureOf(error as Error))
+      if (isOpen(call)) Object.assign(call, failureOf(error as Error, call))
     }
     stopTimer()
     this.#update()
@@ -132,8 +133,10 @@ export class CallLog {
 }
 
 /** Reads names and not classes, because the errors come from another script. */
-function failureOf(error: Error): Pick<LoggedCall, 'state' | 'error'> {
+function failureOf(error: Error, { nodeName }: LoggedCall): Pick<LoggedCall, 'state' | 'error'> {
   if (error.name === 'NetworkError') return { state: 'lost' }
+  const absence = whyUnanswered(error, nodeName ?? 'The node')
+  if (absence !== undefined) return { state: 'failed', error: absence }
   if (error.name !== 'CallError') return { state: 'failed', error: error.message }
   const { code, reason } = error as CallError
   return { state: 'failed', error: code === 'failed' ? reason : `${reason} (${code})` }

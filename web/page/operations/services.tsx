@@ -2,15 +2,17 @@
 
 import { render, type VNode } from 'preact'
 import type { ServiceNode, ServiceRow } from '../../shared/operations.ts'
+import type { ViewModel } from '../../shared/view-model.ts'
 import { FieldInputs } from '../fields/field-inputs.tsx'
 import { hasMistake } from '../fields/field-texts.ts'
+import { isQuiet } from '../node-conditions.ts'
 import { IconButton, type PaneProps } from '../shared-components.tsx'
 import { inOrder, label } from '../text-formatting.ts'
 import { Call } from './call.tsx'
 import type { CallForm, ChosenNode } from './call-form.ts'
 import { CallLog } from './call-log.ts'
 import { argumentFieldsOf, DescribedArguments } from './described-arguments.ts'
-import { Name } from './list-components.tsx'
+import { Name, Names } from './list-components.tsx'
 import type { Operator } from './operations-state.ts'
 import { methodsOf } from './service-list.tsx'
 
@@ -46,7 +48,12 @@ function settle(
   return { nodes, targets }
 }
 
-function Caller({ pageState, rows, operator }: CallerProps): VNode {
+/** Whether none of the nodes that may get a call answers. */
+function areQuiet(targets: readonly ServiceNode[], { nodes }: ViewModel): boolean {
+  return targets.every(({ uuid }) => nodes.some((node) => node.id === uuid && isQuiet(node)))
+}
+
+function Caller({ pageState, viewModel, rows, operator }: CallerProps): VNode {
   operator.log ??= new CallLog(pageState, () => operator.update())
   const { form, log } = operator
   const { nodes, targets } = settle(operator, rows)
@@ -57,7 +64,7 @@ function Caller({ pageState, rows, operator }: CallerProps): VNode {
 
   const isReady = (): boolean =>
     pageState.isConnected &&
-    settle(operator, rows).targets.length > 0 &&
+    !areQuiet(settle(operator, rows).targets, viewModel) &&
     form.request.method !== '' &&
     form.questions.length === 0
   const change = (act: (value: string) => unknown) => (value: string) => {
@@ -129,12 +136,7 @@ function Caller({ pageState, rows, operator }: CallerProps): VNode {
           </button>
         </div>
         <div role="alert" class="warn">
-          {targets.length === 0 && (
-            <p>
-              {node ? <Name of={node.name} /> : 'The network'} does not serve <Name of={service} />{' '}
-              now.
-            </p>
-          )}
+          {areQuiet(targets, viewModel) && <Absence {...{ node, service, targets }} />}
           {form.questions.map((question, index) => (
             <p key={index}>{question}</p>
           ))}
@@ -152,6 +154,26 @@ function Caller({ pageState, rows, operator }: CallerProps): VNode {
         ))}
       </ol>
     </>
+  )
+}
+
+function Absence(props: {
+  readonly node: ChosenNode | null | undefined
+  readonly service: string
+  readonly targets: readonly ServiceNode[]
+}): VNode {
+  const { node, service, targets } = props
+  if (targets.length > 0) {
+    return (
+      <p>
+        No answer from <Names of={targets.map(({ name }) => name)} />.
+      </p>
+    )
+  }
+  return (
+    <p>
+      {node ? <Name of={node.name} /> : 'The network'} does not serve <Name of={service} /> now.
+    </p>
   )
 }
 

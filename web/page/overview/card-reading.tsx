@@ -16,7 +16,7 @@ export function CardReading(props: PaneProps & Reading): VNode {
   const { pageState, viewModel, row, node, title } = props
   const { plots, sparklines } = pageState
   const isStale = node.condition !== 'here' || !pageState.isConnected
-  const ageMs = (pageState.isConnected ? viewModel.now : pageState.serverNow) - row.setAt
+  const ageMs = viewModel.now - row.setAt
   const [value, unit] = forPeople(row)
   const kind = `reading ${value.length > SHORT_VALUE ? 'long' : ''} ${isStale ? 'old' : ''}`
   const content = (

@@ -165,7 +165,7 @@ function Chips({ pageState, viewModel, card: { programs } }: CardProps): VNode |
           <li key={`${name} ${node.name}`}>
             <button
               type="button"
-              disabled={!viewModel.canAct}
+              disabled={!viewModel.canAct || !pageState.isConnected || node.condition !== 'here'}
               onClick={() => operatorOf(pageState).prepareCall(service, target, method)}
             >
               <Icon name="play" />

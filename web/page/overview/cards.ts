@@ -4,9 +4,10 @@ import { OWNER } from '../../../protocol/devices/rights.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import type { ViewDevice, ViewNode } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
+import { machineOf } from '../node-conditions.ts'
 import { inOrder } from '../text-formatting.ts'
 import type { Trouble } from './problems.ts'
-import { isPlain, machineOf, type Program } from './programs.ts'
+import { isPlain, type Program } from './programs.ts'
 
 /** The most readings of one program on a card. The Values view shows the others. */
 const READINGS_MAX = 4

@@ -10,11 +10,11 @@ import { formatCompactAge } from '../../../src/base/durations.ts'
 import type { RoleStatus } from '../../../src/libraries/leaders/types.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { ViewDevice, ViewModel, ViewNode, ViewProblem } from '../../shared/view-model.ts'
+import { machineOf } from '../node-conditions.ts'
 import { troubleOfFeed } from '../operations/feeds.tsx'
 import { troubleOfRole, whyNoLeader } from '../operations/leader-roles.tsx'
 import { rowsOf, type Topic } from '../operations/operations-state.ts'
 import { counted, inOrder } from '../text-formatting.ts'
-import { machineOf } from './programs.ts'
 
 /** One line of the list. */
 export interface Trouble {

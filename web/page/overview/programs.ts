@@ -4,7 +4,7 @@ import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
 import type { Control } from '../../shared/controls.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { ValueRow } from '../../shared/values.ts'
-import type { NodeStatus, ViewDevice, ViewModel, ViewNode } from '../../shared/view-model.ts'
+import type { NodeStatus, ViewModel, ViewNode } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
 import { rowsOf } from '../operations/operations-state.ts'
 import { compareRows } from '../values/table.ts'
@@ -30,11 +30,6 @@ export interface Program {
   readonly advice: readonly string[]
   /** The methods without a control. A service that lists none has one entry without `method`. */
   readonly methods: { readonly service: string; readonly method?: string }[]
-}
-
-/** Tabs and the proxies of a bridge have the key of a machine, but are not its programs. */
-export function machineOf({ device }: ViewNode): ViewDevice | undefined {
-  return device?.via === undefined ? device : undefined
 }
 
 /** Whether a node is here, and has nothing to show or to operate. */

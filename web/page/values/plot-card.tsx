@@ -69,10 +69,7 @@ export function PlotCard({
   const first = times.findIndex((_, index) => lines.some((numbers) => numbers[index] !== null))
   const firstAt = first > 0 ? data.times[first] : undefined
 
-  const lineUnits = useMemo(
-    () => units.map((line) => [...new Set(line)].filter((unit) => unit !== undefined)),
-    [units],
-  )
+  const lineUnits = useMemo(() => units.map(distinctUnits), [units])
   const shownUnits = lineUnits.filter((_, index) => shown[index])
 
   const toggle = (name: string): void => {
@@ -125,6 +122,10 @@ export function PlotCard({
       )}
     </section>
   )
+}
+
+function distinctUnits(units: readonly (string | undefined)[]): string[] {
+  return [...new Set(units)].filter((unit) => unit !== undefined)
 }
 
 /** The decimals of a hint belong to its unit. */

@@ -5,7 +5,7 @@ import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { useWithStartTimeout } from '../../../src/libraries/services/client.ts'
 import { isStream, leaveStream } from '../../../src/libraries/services/handlers.ts'
 import { CallError, defineService, methodOf } from '../../../src/libraries/services/index.ts'
-import type { CallReply, Invocation } from '../../shared/operations.ts'
+import { type CallReply, type Invocation, UNANSWERED, UNSENT } from '../../shared/operations.ts'
 import { readArguments, show } from './value-texts.ts'
 
 const TAB_CALLS_MAX = 8
@@ -99,7 +99,8 @@ export class PageCalls {
       if (this.#lyre.device !== undefined) this.#keepCaller()
       const caller = await this.#ownCaller.borrow(node, signal)
       const timeoutMs = Math.floor(startBy - this.#lyre.clock.uptime())
-      if (timeoutMs <= 0) throw tooLate('server')
+      if (timeoutMs <= 0)
+        throw new CallError('late', 'the call did not reach the server in time, and will not run')
 
       const options = { name: node, signal, timeoutMs }
       const remote = useWithStartTimeout(caller, defineService(service), options)
@@ -150,15 +151,22 @@ export class PageCalls {
       reply = await act()
       return reply
     } catch (error) {
-      throw error instanceof TimeoutError ? tooLate('device') : error
+      throw forPage(error)
     } finally {
       if (reply?.step !== 'value') end(call)
     }
   }
 }
 
-function tooLate(place: 'server' | 'device'): CallError {
-  return new CallError('late', `the call did not reach the ${place} in time, and will not run`)
+/** The texts for programs have a uuid and a list of nodes. The page knows the name of the machine. */
+function forPage(error: unknown): unknown {
+  if (error instanceof TimeoutError)
+    return new CallError(UNANSWERED, 'the call did not reach the device in time, and will not run')
+  // The error of a handler has a cause, and may have the code of a call that the handler has made.
+  if (!(error instanceof CallError) || error.cause !== undefined) return error
+  if (error.code === 'exit') return new CallError(UNANSWERED, error.reason)
+  const isAbsent = error.code === 'unserved' && error.peer === undefined
+  return isAbsent ? new CallError(UNSENT, error.reason) : error
 }
 
 async function pull(call: OpenCall, values: AsyncIterator<unknown>): Promise<CallReply> {
@@ -170,5 +178,5 @@ async function pull(call: OpenCall, values: AsyncIterator<unknown>): Promise<Cal
 
 function end({ ending, values }: OpenCall): void {
   if (values !== undefined) void leaveStream(values)
-  ending.abort(new CallError('cancelled', 'the call was cancelled'))
+  ending.abort(new CallError(UNANSWERED, 'the call was cancelled'))
 }
