@@ -88,3 +88,31 @@ t.test('a form does not undo what somebody else did', async (t) => {
     t.equal(map.get('card/19'), undefined)
   })
 })
+
+t.test('a key keeps the moment at which it expires, unless that is edited', async (t) => {
+  const { server, open, beaconPort } = await openSite(t)
+  const [{ lyre }] = await createNodes(t, ['door'], { beaconPort, state: newFolder(t) })
+  const map = await openMap(lyre, 'cards', { keys: { 'card/*': keys['card/*'] }, findMs: 0 })
+  const page = await open(`${server.url}#view=operate`)
+  const expires = page.getByRole('textbox', { name: 'Expires' })
+  const expiresAt = () => performance.now() + map.entries('card/20')[0].expiresInMs
+  const save = async (room) => {
+    await type(page, 'room', room)
+    await shows(page, 'Maps', new RegExp(`room: ${room}.*card/20 is saved`))
+  }
+  await map.set('card/20', ADA, { expiresMs: 100_000 })
+  const first = expiresAt()
+  await page.locator('summary', { hasText: 'cards on' }).click()
+  await page.getByRole('button', { name: 'Change card/20' }).click()
+  const takenSeconds = Number.parseInt(await expires.inputValue(), 10)
+  await eventually(
+    'the field is outdated',
+    () => first - performance.now() < 1_000 * takenSeconds - 5_000,
+  )
+  await save('attic')
+  t.ok(Math.abs(expiresAt() - first) < 3_000)
+
+  await expires.fill('1h')
+  await save('cellar')
+  t.ok(expiresAt() - first > 3_000_000)
+})

@@ -69,3 +69,23 @@ t.test('a comma is a decimal sign, and a point before three digits gets a questi
     t.equal(map.get('gravity'), 2.5)
   })
 })
+
+t.test('a slider has a field, which takes the digits and the minus of Persian', async (t) => {
+  const { ada, server, open } = await openSite(t, {}, 'fa-IR')
+  const aims = []
+  serve(ada.lyre, defineService('heater'), { aim: (celsius) => void aims.push(celsius) })
+  const target = z.number().min(-20).max(30).meta({ call: 'heater.aim' })
+  typedValues(ada.lyre, { target }).set('target', 18)
+  const page = await open(server.url)
+  await page.locator('fieldset:enabled [type=range]').waitFor()
+
+  for (const [index, celsius] of [21.5, -4, 21.55].entries()) {
+    await type(page, 'target', celsius.toLocaleString('fa-IR'))
+    await eventually('the heater has it', () => aims.length > index)
+  }
+  t.strictSame(aims, [21.5, -4, 21.55])
+
+  await type(page, 'target', '۳۱')
+  const field = page.getByRole('textbox', { name: 'target' })
+  t.equal(await field.evaluate((input) => input.validationMessage), 'Enter -20 to 30.')
+})

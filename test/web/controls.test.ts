@@ -62,7 +62,7 @@ t.test('validators that name a method give controls, which outlast their node', 
   const model = await look()
   t.same(inputsOf(model), {
     'lock/1': { kind: 'switch' },
-    volume: { kind: 'slider', min: 0.01, max: 1, step: 0.01 },
+    volume: { kind: 'slider', min: 0.01, max: 1, step: 0.01, isContinuous: true },
     count: { kind: 'number', min: 0, max: 9_999, step: 1 },
     sound: { kind: 'choice', options: [{ value: 'rain', title: 'rain' }] },
     'sign.text': { kind: 'text' },

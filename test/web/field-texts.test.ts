@@ -5,6 +5,7 @@ import { z } from 'zod'
 import { readArguments, readField } from '../../protocol/descriptions/fields.ts'
 import { jsonSchemaOf } from '../../src/base/json-schema.ts'
 import { fill } from '../../web/page/fields/field-texts.ts'
+import { jsonWordOf } from '../../web/page/fields/number-texts.ts'
 import { argumentFieldsOf, fillArguments } from '../../web/page/operations/described-arguments.ts'
 import { wholeList } from '../support/list-patterns.ts'
 
@@ -59,6 +60,27 @@ t.test(
     t.strictSame(JSON.parse(enter(card, { name: 'Bo' }, present)), { ...present, name: 'Bo' })
   },
 )
+
+t.test('an edit of an object neither stores a default nor converts another property', async (t) => {
+  const card = z.object({
+    name: z.string(),
+    room: z.string(),
+    level: z.int().default(3),
+    isOn: z.boolean().default(true),
+  })
+  const present = { name: 'Ada', room: 17 }
+  t.strictSame(JSON.parse(enter(card, { name: 'Bo' }, present)), { name: 'Bo', room: 17 })
+})
+
+t.test('a number may have the digits and the minus sign of any locale', async (t) => {
+  for (const locale of ['fa', 'ar-EG', 'bn', 'mr', 'my', 'sv', 'he', 'th-u-nu-thai']) {
+    const typed = (-1_234_567_890.5).toLocaleString(locale, { useGrouping: false })
+    t.equal(enter(z.number(), { '': typed }), '-1234567890.5', locale)
+  }
+  t.match(enter(z.number(), { '': '۱,۵۰۰' }), 'Do you mean 1500 or 1.5?')
+  t.equal(enter(z.number(), { '': '۱٬۵۰۰' }), 'Enter a number.')
+  t.strictSame(['−۲۱', '۰۰۷', 'اتاق ۲'].map(jsonWordOf), ['-21', '۰۰۷', 'اتاق ۲'])
+})
 
 t.test('an optional argument is left out, unless a later one is given', async (t) => {
   const fields = readArguments(jsonSchemaOf(z.tuple([z.int().optional(), z.int().optional()])))

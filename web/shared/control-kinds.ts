@@ -39,5 +39,6 @@ function numberInputOf(field: NumberField): NumberInput {
     min: field.excludesMin ? Number((min + step).toPrecision(15)) : min,
     max: field.excludesMax ? Number((max - step).toPrecision(15)) : max,
     step,
+    ...(field.step === undefined && { isContinuous: true }),
   }
 }

@@ -8,17 +8,20 @@ export interface ControlOption {
   readonly title: string
 }
 
-/** A `number` is typed. A `slider` has both limits and a step. */
+/** A `number` is typed. A `slider` has both limits and a step, and can be typed too. */
 export interface NumberInput {
   readonly kind: 'slider' | 'number'
   readonly min?: number | undefined
   readonly max?: number | undefined
   readonly step?: number | undefined
+  /** Whether the numbers between the steps of a slider are valid too. */
+  readonly isContinuous?: true
 }
 
 /** How the user chooses the argument. A button calls its method without one. */
 export type ControlInput =
-  | { readonly kind: 'switch' | 'button' | 'text' }
+  | { readonly kind: 'switch' | 'button' }
+  | { readonly kind: 'text' }
   | { readonly kind: 'choice' | 'checks'; readonly options: readonly ControlOption[] }
   | NumberInput
 

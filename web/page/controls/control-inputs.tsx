@@ -45,15 +45,15 @@ export function Input(props: InputProps): VNode {
     case 'checks':
       return <Checks {...props} options={input.options} />
     case 'slider':
-      return props.isSecret ? (
-        <Entry {...props} range={input} />
-      ) : (
-        <Slider {...props} range={input} />
-      )
     case 'number':
-      return <Entry {...props} range={input} />
     case 'text':
-      return <Entry {...props} />
+      return (
+        <>
+          <Caption control={props.control} state={stateOf(props)} />
+          {input.kind === 'slider' && !props.isSecret && <Slider {...props} range={input} />}
+          <Entry {...props} range={input.kind === 'text' ? undefined : input} />
+        </>
+      )
     case 'button':
       return (
         <button type="button" onClick={({ detail }) => detail < 2 && props.send()}>
@@ -177,39 +177,36 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
   const end = Number((min + stepCount * step).toPrecision(14))
 
   return (
-    <>
-      <Caption control={control} state={stateOf(props)} />
-      <div class="beside">
-        <small>{localized(range.min ?? '')}</small>
-        <input
-          type="range"
-          aria-label={label(control.title)}
-          aria-valuetext={formatted(String(shown), { ...control, isNumber: true }).join(' ')}
-          min={range.min}
-          max={end}
-          step={range.step}
-          value={shown >= max ? end : shown}
-          onInput={({ currentTarget: { valueAsNumber } }) => {
-            const position = Math.min(valueAsNumber, max)
-            setDraft(position)
-            touch.input(() => send(position))
-          }}
-          onPointerDown={(event) => touch.start(event)}
-          onPointerMove={(event) => touch.move(event)}
-          onPointerUp={() => touch.accept()}
-          onPointerCancel={() => {
-            touch.cancel()
-            setDraft(undefined)
-          }}
-        />
-        <small>{localized(range.max ?? '')}</small>
-      </div>
-    </>
+    <div class="beside">
+      <small>{localized(range.min ?? '')}</small>
+      <input
+        type="range"
+        aria-label={label(control.title)}
+        aria-valuetext={formatted(String(shown), { ...control, isNumber: true }).join(' ')}
+        min={range.min}
+        max={end}
+        step={range.step}
+        value={shown >= max ? end : shown}
+        onInput={({ currentTarget: { valueAsNumber } }) => {
+          const position = Math.min(valueAsNumber, max)
+          setDraft(position)
+          touch.input(() => send(position))
+        }}
+        onPointerDown={(event) => touch.start(event)}
+        onPointerMove={(event) => touch.move(event)}
+        onPointerUp={() => touch.accept()}
+        onPointerCancel={() => {
+          touch.cancel()
+          setDraft(undefined)
+        }}
+      />
+      <small>{localized(range.max ?? '')}</small>
+    </div>
   )
 }
 
 /** A field for a string, or for a number if it has a range. `type=number` reads 21,5 as 215. */
-function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
+function Entry(props: InputProps & { readonly range: NumberInput | undefined }): VNode {
   const { control, range, isSecret, send } = props
   const whole = wholeTextOf(props)
   const present = range && whole ? localized(whole) : whole
@@ -249,7 +246,8 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
     }
 
     // The steps of a hint count from its minimum. If that is no multiple, the device checks them.
-    const step = Number.isInteger((range.min ?? 0) / (range.step ?? 1)) ? range.step : undefined
+    const hasMultiples = Number.isInteger((range.min ?? 0) / (range.step ?? 1))
+    const step = hasMultiples && !range.isContinuous ? range.step : undefined
     const { value, mistake } = readNumber(
       { ...range, kind: 'number', isInteger: false, step },
       field.value,
@@ -265,23 +263,20 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
     max !== undefined && `up to ${localized(max)}`,
   ]
   return (
-    <>
-      <Caption control={control} state={stateOf(props)} />
-      <form class="beside" onSubmit={submit}>
-        <Field
-          aria-label={label(control.title)}
-          {...(isSecret && PASSWORD)}
-          value={typed ?? untouched ?? ''}
-          placeholder={limits.filter(Boolean).join(' ')}
-          inputMode={(min ?? -1) >= 0 ? 'decimal' : 'text'}
-          onInput={({ currentTarget }) => {
-            currentTarget.setCustomValidity('')
-            setTyped(currentTarget.value === untouched ? undefined : currentTarget.value)
-          }}
-        />
-        <button type="submit">Set</button>
-      </form>
-    </>
+    <form class="beside" onSubmit={submit}>
+      <Field
+        aria-label={label(control.title)}
+        {...(isSecret && PASSWORD)}
+        value={typed ?? untouched ?? ''}
+        placeholder={limits.filter(Boolean).join(' ')}
+        inputMode={(min ?? -1) >= 0 ? 'decimal' : 'text'}
+        onInput={({ currentTarget }) => {
+          currentTarget.setCustomValidity('')
+          setTyped(currentTarget.value === untouched ? undefined : currentTarget.value)
+        }}
+      />
+      <button type="submit">Set</button>
+    </form>
   )
 }
 

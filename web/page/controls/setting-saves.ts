@@ -83,7 +83,7 @@ export function valueIn(copy: MapCopy, setting: Setting): unknown {
 }
 
 async function save(copy: MapCopy, key: string, value: unknown): Promise<Outcome> {
-  const { writtenAt: replaces = 0, expiresInMs: expiresMs } = copy.get(key) ?? {}
+  const { writtenAt: replaces = 0 } = copy.get(key) ?? {}
   const entry = { key, value, isBytes: false }
 
   const command = { mapCheck: copy.name, entries: [entry], timeoutMs: START_MS }
@@ -101,5 +101,5 @@ async function save(copy: MapCopy, key: string, value: unknown): Promise<Outcome
     const text = `Not saved: ${listNodes(check.unknown)} could not check it. Try again, or use Maps in Operate.`
     return { kind: 'failed', text }
   }
-  return await write(copy, { mapSet: copy.name, ...entry, expiresMs, replaces }, 'Saved')
+  return await write(copy, { mapSet: copy.name, ...entry, keepsExpiry: true, replaces }, 'Saved')
 }

@@ -38,7 +38,7 @@ const ON_OFF: readonly Choice[] = [
   { value: false, title: 'Off' },
 ]
 
-/** @param present fills the untouched inputs. Its properties that have no input are kept. */
+/** @param present fills the untouched inputs. Its properties stay as they are unless edited. */
 export function fill(field: Field, edits: Edits, present?: unknown): Filled {
   if (field.kind !== 'object') {
     const input = inputOf('', field, edits, present)
@@ -58,8 +58,12 @@ export function fill(field: Field, edits: Edits, present?: unknown): Filled {
     return { field, inputs: blank, word: field.isOptional ? '' : 'null' }
   }
 
-  if (inputs.some(isUnreadable)) return { field, inputs, word: undefined }
-  for (const { name, value } of inputs) properties.set(name, value)
+  // An untouched input may show a default, or a value of another type.
+  const isKept = ({ name, field }: Input): boolean =>
+    !edits.has(name) && (properties.has(name) || (present !== undefined && !!field.isOptional))
+  const entered = inputs.filter((input) => !isKept(input))
+  if (entered.some(isUnreadable)) return { field, inputs, word: undefined }
+  for (const { name, value } of entered) properties.set(name, value)
   return { field, inputs, word: JSON.stringify(Object.fromEntries(properties)) }
 }
 

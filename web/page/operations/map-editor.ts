@@ -6,7 +6,7 @@ import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
 import { type Edits, type Filled, fill, hasMistake } from '../fields/field-texts.ts'
-import { jsonWordOf, questionAbout } from '../fields/number-texts.ts'
+import { jsonWordOf, questionAbout, withAsciiDigits } from '../fields/number-texts.ts'
 import type { PageState } from '../page-state.ts'
 import { label, localized, plain } from '../text-formatting.ts'
 import { type KeyChange, KeyChanges } from './map-changes.ts'
@@ -32,6 +32,8 @@ interface Draft {
   /** The value, in the inputs of a declared setting. */
   readonly edits: Edits
   readonly expires: string
+  /** Whether `expires` only shows the time that the key had left, and was not edited since. */
+  readonly isExpiryTaken?: boolean
   /** The row that was copied into the form. */
   readonly taken?: Row
   /**
@@ -70,7 +72,7 @@ export interface Editor extends Change {
 }
 
 /** A number within a duration. */
-const AMOUNT = /[\d.,]+/g
+const AMOUNT = /[\d.,٫]+/g
 
 function emptyDraft(): Draft {
   return { key: '', text: '', edits: new Map(), expires: '', versions: new Map() }
@@ -102,7 +104,7 @@ export function useEditor(map: EditedMap): Editor {
   const save = (event: Event): void => {
     event.preventDefault()
     const isInRow = change.filled && draft.taken?.key === change.key
-    const next = isInRow ? { ...draft, edits: new Map() } : emptyDraft()
+    const next = isInRow ? { ...draft, edits: new Map(), isExpiryTaken: true } : emptyDraft()
     const onWritten = (): void => setDraft((present) => (present === draft ? next : present))
     started.start(change.key, draft, () =>
       saveChange(map, change, outcome?.kind === 'doubt', onWritten),
@@ -127,7 +129,15 @@ export function useEditor(map: EditedMap): Editor {
     const json = typeof value === 'number' ? localized(value) : textOf(value)
     const text = settings.isSecret(key) ? '' : json
     const versions = new Map([[key, seenVersion(copy, key)]])
-    replace({ key, text, edits: new Map(), expires, taken: { ...row }, versions })
+    replace({
+      key,
+      text,
+      edits: new Map(),
+      expires,
+      isExpiryTaken: true,
+      taken: { ...row },
+      versions,
+    })
   }
 
   const edit = (changes: Partial<Draft>): void => replace({ ...draft, ...changes })
@@ -190,14 +200,16 @@ async function saveChange(
 
   const word = filled === undefined ? jsonWordOf(draft.text) : filled.word
   if (word === undefined) return { kind: 'failed', text: 'Nothing was changed.' }
-  const numbers = [...(filled ? [] : [draft.text]), ...(draft.expires.match(AMOUNT) ?? [])]
+  const keepsExpiry = draft.isExpiryTaken === true && key === draft.taken?.key
+  const expires = keepsExpiry ? '' : withAsciiDigits(draft.expires).trim()
+  const numbers = [...(filled ? [] : [draft.text]), ...(expires.match(AMOUNT) ?? [])]
   const [question] = numbers.flatMap((number) => questionAbout(number) ?? [])
   if (question !== undefined) return { kind: 'failed', text: `${question} Nothing was changed.` }
 
   const replaces = seenVersion(copy, key)
   const typed = await pageState.request<TypedValue>({
     readValue: word,
-    expires: draft.expires.trim().replace(AMOUNT, jsonWordOf),
+    expires: expires.replace(AMOUNT, jsonWordOf),
   })
   // Bytes and an object with the field `base64` look the same as JSON, so the last value decides.
   const isObject = filled || Object.hasOwn(Object((draft.taken ?? previous)?.value), 'base64')
@@ -212,7 +224,9 @@ async function saveChange(
 
   const isExplained = filled !== undefined && hasMistake(filled)
   const objections = objectionsOf(check)
-  const doubts = doubtsOf(typed, previous, filled !== undefined).map((text) => `The value ${text}.`)
+  const doubts = doubtsOf(typed, previous, { hasInputs: filled !== undefined, keepsExpiry }).map(
+    (text) => `The value ${text}.`,
+  )
   const isInDoubt = objections.length + doubts.length > 0 || isExplained
   if (isInDoubt && !isConfirmed) {
     return { kind: 'doubt', text: [...objections, ...doubts, 'Nothing was changed yet.'].join(' ') }
@@ -221,7 +235,12 @@ async function saveChange(
   // The user has confirmed the loss of an expiry, which is among the doubts.
   const expiresMs =
     typed.expiresMs ?? (previous?.expiresInMs === undefined ? undefined : 'Infinity')
-  const command = { mapSet: copy.name, ...entry, expiresMs, replaces }
+  const command = {
+    mapSet: copy.name,
+    ...entry,
+    ...(keepsExpiry ? { keepsExpiry } : { expiresMs }),
+    replaces,
+  }
   const verb = objections.length > 0 || isExplained ? 'stored' : 'saved'
   await copy.change(command)
   draft.versions.set(key, seenVersion(copy, key))

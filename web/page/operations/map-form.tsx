@@ -94,7 +94,7 @@ function Fields(props: FormProps & { readonly hasFailed: boolean }): VNode {
             name="Expires"
             value={draft.expires}
             example="Never, or such as 24h"
-            onInput={(expires) => edit({ expires })}
+            onInput={(expires) => edit({ expires, isExpiryTaken: false })}
           />
         )}
         {!filled && (

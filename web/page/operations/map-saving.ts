@@ -66,12 +66,12 @@ export function failureOf(error: Error): Outcome {
 
 /**
  * Warnings about likely mistakes in a typed value.
- * @param hasInputs whether its type is known.
+ * @param form `hasInputs`: whether its type is known.
  */
 export function doubtsOf(
   { value, expiresMs, doubt }: TypedValue,
   previous: MapEntry | undefined,
-  hasInputs: boolean,
+  { hasInputs, keepsExpiry }: Readonly<Record<'hasInputs' | 'keepsExpiry', boolean>>,
 ): string[] {
   const doubts = doubt === undefined ? [] : [doubt]
   if (previous === undefined) return doubts
@@ -80,7 +80,7 @@ export function doubtsOf(
       `changes its type from ${typeof previous.value} to ${typeof value}, which programs may refuse`,
     )
   }
-  if (expiresMs === undefined && previous.expiresInMs !== undefined) {
+  if (!keepsExpiry && expiresMs === undefined && previous.expiresInMs !== undefined) {
     doubts.push(
       `would never expire, while the present one expires in ${formatCompactAge(previous.expiresInMs)}`,
     )

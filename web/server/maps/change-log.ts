@@ -74,6 +74,12 @@ export class ChangeLog {
     return this.map.get(key) === undefined ? 0 : (this.#changes.get(key)?.writtenAt ?? 0)
   }
 
+  /** The time that a key has left. Undefined if it never expires. */
+  expiresInMs(key: string): number | undefined {
+    const expiresAt = this.#changes.get(key)?.expiresAt
+    return expiresAt === undefined ? undefined : expiresAt - this.#clock.uptime()
+  }
+
   /** Ends the waits of all readers. */
   wake(): void {
     for (const wake of this.#waiters) wake()
@@ -91,15 +97,16 @@ export class ChangeLog {
     })
   }
 
-  #entryOf(key: string, { writer, writtenAt, expiresAt }: Change): ChangedEntry {
+  #entryOf(key: string, { writer, writtenAt }: Change): ChangedEntry {
     const value = this.map.get(key)
+    const expiresInMs = this.expiresInMs(key)
     return {
       key,
       value,
       writer,
       writtenAt,
       ...(value instanceof Uint8Array && { isBytes: true }),
-      ...(expiresAt !== undefined && { expiresInMs: expiresAt - this.#clock.uptime() }),
+      ...(expiresInMs !== undefined && { expiresInMs }),
     }
   }
 }

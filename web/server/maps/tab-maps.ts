@@ -60,8 +60,9 @@ export const MAP_CHECK: Shape = {
 }
 
 /** `replaces` is the `writtenAt` of the entry that the user saw, or 0 if there was none. */
-function withReplaces(shape: Shape): Shape {
-  return { ...shape, optional: { ...shape.optional, replaces: field('a number', Number.isFinite) } }
+function withReplaces(shape: Shape, more: Shape['optional'] = {}): Shape {
+  const replaces = field('a number', Number.isFinite)
+  return { ...shape, optional: { ...shape.optional, ...more, replaces } }
 }
 
 const { mapSet, mapDelete } = MAP_CHANGES
@@ -69,7 +70,7 @@ const { mapSet, mapDelete } = MAP_CHANGES
 /** The commands with which a tab changes a map. */
 export const TAB_MAP_CHANGES: Readonly<Record<string, Shape>> = {
   ...MAP_CHANGES,
-  mapSet: withReplaces(mapSet!),
+  mapSet: withReplaces(mapSet!, { keepsExpiry: BOOLEAN }),
   mapDelete: withReplaces(mapDelete!),
 }
 
@@ -122,7 +123,8 @@ export class TabMaps {
       }
 
       checkUnchanged(log, command)
-      if (command.type !== 'mapChanges') return void (await changeMap(log.map, command))
+      if (command.type !== 'mapChanges')
+        return void (await changeMap(log.map, withKeptExpiry(log, command)))
       return await log.read(after as MapCursor | undefined, waits === true)
     } catch (error) {
       if (!(error instanceof MapError || error instanceof MapTimeoutError)) throw error
@@ -194,4 +196,13 @@ export class TabMaps {
 function checkUnchanged(log: ChangeLog, { fields: { key, replaces } }: Command): void {
   if (replaces === undefined || replaces === log.versionOf(key as string)) return
   throw new UsageError('this has changed meanwhile. Check it, and try again.')
+}
+
+/** Only the server knows the time that is left when a change arrives. */
+function withKeptExpiry(log: ChangeLog, command: Command): Command {
+  const { key, keepsExpiry } = command.fields
+  const leftMs =
+    keepsExpiry && log.versionOf(key as string) ? log.expiresInMs(key as string) : undefined
+  if (leftMs === undefined) return command
+  return { ...command, fields: { ...command.fields, expiresMs: Math.max(1, Math.round(leftMs)) } }
 }
