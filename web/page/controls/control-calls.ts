@@ -40,7 +40,9 @@ export class ControlCalls {
   #endedAt = 0
   /** The text of the control's value. */
   #value: string | undefined
-  /** Set if the failure is that the machine did not answer. `shownAt` is when it was first drawn. */
+  /**
+   * Set if the failure is that the machine did not answer. `shownAt` is when it was first drawn.
+   */
   #absence: { shownAt?: number } | undefined
   #dropTimer: ReturnType<typeof setTimeout> | undefined
   readonly #request: (command: TabLine) => Promise<CallReply>

@@ -20,7 +20,10 @@ export function dayAt(time: number): string {
   return new TimeFormat().format(time).slice(0, 10)
 }
 
-/** Reads two days such as `2026-06-01..2026-06-30`, even wrong ones. Any other text gives this month. */
+/**
+ * Reads two days such as `2026-06-01..2026-06-30`, even wrong ones. Any other text gives this
+ * month.
+ */
 export function parseRange(text = ''): DayRange {
   const [first = '', last] = text.split('..')
   return last === undefined ? rangeAround('month', dayAt(Date.now())) : { first, last }

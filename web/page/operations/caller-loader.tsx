@@ -1,13 +1,14 @@
-// Loads the form for calls, which a first visit does not need.
+// Loads the form for calls and the tables of jobs, which a first visit does not need.
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { load } from '../lazy-scripts.ts'
+import type { CallerProps } from './operations-state.ts'
 import type * as script from './services.tsx'
 
 let view: typeof script | undefined
 
-export function CallerLoader(props: script.CallerProps): VNode {
+export function CallerLoader(props: CallerProps & { readonly part: 'draw' | 'drawJobs' }): VNode {
   const place = useRef<HTMLDivElement>(null)
   const [hasFailed, setFailed] = useState(false)
   const fetchView = async (): Promise<void> => {
@@ -16,11 +17,11 @@ export function CallerLoader(props: script.CallerProps): VNode {
     props.operator.update()
   }
 
-  useLayoutEffect(() => view?.draw(place.current!, props))
+  useLayoutEffect(() => view?.[props.part](place.current!, props))
   useLayoutEffect(() => {
     const element = place.current!
     void fetchView()
-    return () => view?.draw(element, undefined)
+    return () => view?.[props.part](element, undefined)
   }, [])
   return (
     <>

@@ -1,8 +1,10 @@
-// The view in which a user operates the network: services, maps, files, leaders and feeds.
+// The view in which a user operates the network: services, jobs, maps, files, leaders and feeds.
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
+import { queuesOf } from '../../shared/jobs.ts'
 import type { Overview } from '../../shared/operations.ts'
+import { failureOfQueue } from '../jobs/queue-problems.ts'
 import { type PaneProps, Unanswered } from '../shared-components.tsx'
 import { plain } from '../text-formatting.ts'
 import { CallerLoader } from './caller-loader.tsx'
@@ -16,6 +18,7 @@ import { ServiceList } from './service-list.tsx'
 
 const TITLES: Readonly<Record<Topic, string>> = {
   services: 'Services',
+  queues: 'Jobs',
   maps: 'Maps',
   roles: 'Leaders',
   feeds: 'Feeds',
@@ -24,6 +27,7 @@ const TITLES: Readonly<Record<Topic, string>> = {
 /** For each empty topic: a hint, and the module or command that would fill it. */
 const EMPTY: Readonly<Record<Topic, readonly [text: string, code: string]>> = {
   services: ['No node serves anything. Programs offer methods with', 'lyre/services'],
+  queues: ['No node hosts a queue. Programs hand out work with', 'lyre/jobs'],
   maps: ['No node has a map open. Programs keep their settings with', 'lyre/maps'],
   roles: ['No node takes part in a leader role. Programs elect a leader with', 'lyre/leaders'],
   feeds: ['No node has a feed open. Programs keep entries for absent readers with', 'lyre/feeds'],
@@ -43,6 +47,7 @@ export function OperationsPane(props: PaneProps): VNode {
   const { overview, form } = operator
   const { canAct } = props.viewModel
   const services = rowsOf(overview?.services)
+  const queues = queuesOf(services)
   const offers = rowsOf(overview?.offers)
   const roles = rowsOf(overview?.roles)
   const feeds = rowsOf(overview?.feeds)
@@ -51,6 +56,7 @@ export function OperationsPane(props: PaneProps): VNode {
 
   const troubles: Readonly<Record<Topic, readonly Trouble[]>> = {
     services: services.map(() => undefined),
+    queues: queues.map((queue) => failureOfQueue(props.viewModel, queue) && 'bad'),
     maps: maps.map(() => undefined),
     roles: roles.map(troubleOfRole),
     feeds: feeds.map(troubleOfFeed),
@@ -61,9 +67,12 @@ export function OperationsPane(props: PaneProps): VNode {
   const hasForm = canAct && overview && (services.length > 0 || form.service !== undefined)
   const contents: Readonly<Record<Topic, ComponentChildren>> = {
     services: hasForm ? (
-      <CallerLoader {...props} operator={operator} rows={services} />
+      <CallerLoader {...props} part="draw" operator={operator} rows={services} />
     ) : (
       services.length > 0 && <ServiceList rows={services} />
+    ),
+    queues: queues.length > 0 && (
+      <CallerLoader {...props} part="drawJobs" operator={operator} rows={services} />
     ),
     maps: maps.length > 0 && <Maps {...props} rows={maps} />,
     roles: roles.length > 0 && <Roles rows={roles} />,
@@ -80,10 +89,15 @@ export function OperationsPane(props: PaneProps): VNode {
     ),
   }
 
+  // A sixth topic crowds a phone, so only a network with a queue gets it.
+  const topics = TOPICS.filter(
+    (topic) => topic !== 'queues' || queues.length > 0 || topic === operator.topic,
+  )
+
   return (
     <section class="operations" aria-label="Operate">
       <div class="topics">
-        {TOPICS.map((topic) => (
+        {topics.map((topic) => (
           <button
             key={topic}
             type="button"
@@ -97,7 +111,7 @@ export function OperationsPane(props: PaneProps): VNode {
       <div class="scroll">
         {!canAct && <p class="hint">This page only shows: it allows no calls and no downloads.</p>}
         <Unanswered viewModel={props.viewModel} />
-        {TOPICS.map((topic) => (
+        {topics.map((topic) => (
           <section
             key={topic}
             class={topic === operator.topic ? 'topic current' : 'topic'}
@@ -130,7 +144,7 @@ function Count({ troubles }: { readonly troubles: readonly Trouble[] }): VNode {
 
 function Empty(props: { readonly topic: Topic; readonly overview: Overview | undefined }): VNode {
   const { topic, overview } = props
-  const list = overview?.[topic]
+  const list = overview?.[topic === 'queues' ? 'services' : topic]
   if (typeof list === 'string') return <p class="failure sentence">{plain(list)}</p>
   if (overview?.isEarly !== false) return <p class="hint">Looking…</p>
   const [text, code] = EMPTY[topic]

@@ -1,14 +1,21 @@
 // The state of the Operate view. It outlives the view, so that switching views loses no call.
 
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Overview } from '../../shared/operations.ts'
+import type { Overview, ServiceRow } from '../../shared/operations.ts'
 import type { PageState } from '../page-state.ts'
+import type { PaneProps } from '../shared-components.tsx'
 import { CallForm, type ChosenNode } from './call-form.ts'
 import type { CallLog } from './call-log.ts'
 
 /** A small screen shows one topic at a time. */
-export const TOPICS = ['services', 'maps', 'roles', 'feeds', 'offers'] as const
+export const TOPICS = ['queues', 'services', 'maps', 'roles', 'feeds', 'offers'] as const
 export type Topic = (typeof TOPICS)[number]
+
+/** What the parts of the view that make calls get. */
+export interface CallerProps extends PaneProps {
+  readonly rows: readonly ServiceRow[]
+  readonly operator: Operator
+}
 
 const REFRESH_MS = 500
 

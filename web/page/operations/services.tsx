@@ -6,15 +6,17 @@ import type { ViewModel } from '../../shared/view-model.ts'
 import { FieldInputs } from '../fields/field-inputs.tsx'
 import { hasMistake } from '../fields/field-texts.ts'
 import { isQuiet } from '../node-conditions.ts'
-import { IconButton, type PaneProps } from '../shared-components.tsx'
+import { IconButton } from '../shared-components.tsx'
 import { inOrder, label } from '../text-formatting.ts'
 import { Call } from './call.tsx'
 import type { CallForm, ChosenNode } from './call-form.ts'
 import { CallLog } from './call-log.ts'
 import { argumentFieldsOf, DescribedArguments } from './described-arguments.ts'
 import { Name, Names } from './list-components.tsx'
-import type { Operator } from './operations-state.ts'
+import type { CallerProps, Operator } from './operations-state.ts'
 import { methodsOf } from './service-list.tsx'
+
+export { drawJobs } from '../jobs/jobs-view.tsx'
 
 const ARGUMENTS_MAX = 16
 /**
@@ -22,11 +24,6 @@ const ARGUMENTS_MAX = 16
  * ones.
  */
 const LITERAL = { autocapitalize: 'off', autocomplete: 'off', spellcheck: false } as const
-
-export interface CallerProps extends PaneProps {
-  readonly rows: readonly ServiceRow[]
-  readonly operator: Operator
-}
 
 type Option = readonly [value: string, text: string]
 

@@ -120,6 +120,11 @@ function Line({ pageState, viewModel, trouble }: PaneProps & { readonly trouble:
           {durationOf(trouble, viewModel.now)}
         </small>
       )}
+      {topic === 'queues' && (
+        <button type="button" class="dismiss" onClick={open}>
+          Failed jobs
+        </button>
+      )}
       {dismissal !== undefined && viewModel.canAct && (
         <button
           type="button"

@@ -10,6 +10,7 @@ import { formatCompactAge } from '../../../src/base/durations.ts'
 import type { RoleStatus } from '../../../src/libraries/leaders/types.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { ViewDevice, ViewModel, ViewNode, ViewProblem } from '../../shared/view-model.ts'
+import { JOB_FAILED } from '../jobs/queue-problems.ts'
 import { machineOf } from '../node-conditions.ts'
 import { troubleOfFeed } from '../operations/feeds.tsx'
 import { troubleOfRole, whyNoLeader } from '../operations/leader-roles.tsx'
@@ -41,7 +42,7 @@ export interface Trouble {
   /** The id to send with the command `dismiss`, if the user can dismiss this problem. */
   readonly dismissal?: string | undefined
   /** The part of the Operate view that says more. */
-  readonly topic?: Topic
+  readonly topic?: Topic | undefined
 }
 
 /** The worst come first, and alarms before all. */
@@ -146,8 +147,9 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
   for (const { node, problems, omittedCount } of statuses) {
     for (const problem of problems.filter((one) => !isShared(one))) {
       const alarm = alarmOf(problem, viewModel)
+      const topic = problem.code === JOB_FAILED ? 'queues' : undefined
       if (alarm) addAlarm(alarms, alarm)
-      else troubles.push({ ...about(node), ...lineOf(problem), isQuote: true })
+      else troubles.push({ ...about(node), ...lineOf(problem), isQuote: true, topic })
     }
     const text = `has ${counted(omittedCount, 'more problem')}`
     if (omittedCount > 0) troubles.push({ ...about(node), kind: 'warn', text })

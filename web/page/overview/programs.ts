@@ -2,6 +2,7 @@
 
 import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
 import type { Control } from '../../shared/controls.ts'
+import { queuesOf, workServiceOf } from '../../shared/jobs.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import type { NodeStatus, ViewModel, ViewNode } from '../../shared/view-model.ts'
@@ -87,9 +88,11 @@ function addWork(programs: readonly Program[], overview: Overview | undefined): 
   const add = (program: Program | undefined, text: string, isLeading = false): unknown =>
     program?.duties.push({ text, isLeading })
 
-  for (const { name: service, nodes } of rowsOf(overview?.services)) {
-    // The History view reads an archive.
-    if (service.startsWith(ARCHIVE_SERVICE)) continue
+  const services = rowsOf(overview?.services)
+  const ofWorkers = queuesOf(services).map(({ name }) => workServiceOf(name))
+  for (const { name: service, nodes } of services) {
+    // The History view reads an archive, and only workers take jobs.
+    if (service.startsWith(ARCHIVE_SERVICE) || ofWorkers.includes(service)) continue
     for (const { uuid, methods } of nodes) {
       const program = byId.get(uuid)
       const listed = methods

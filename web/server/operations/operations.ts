@@ -13,6 +13,7 @@ import {
   TRUE,
 } from '../../../src/json-lines/command-schemas.ts'
 import type { ExportQuery, HistoryQuery } from '../../shared/feeds.ts'
+import type { FailedJobsQuery } from '../../shared/jobs.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {
@@ -26,6 +27,7 @@ import type { NodeDescriptions } from '../node-descriptions.ts'
 import { ReplyDiff } from '../reply-diff.ts'
 import { POINTS_QUERY } from '../view-models/view-query.ts'
 import type { Downloads } from './downloads.ts'
+import { listFailedJobs } from './failed-jobs.ts'
 import { FeedExports } from './feed-exports.ts'
 import { FeedTails } from './feed-tails.ts'
 import { OfferedFiles } from './offered-files.ts'
@@ -67,6 +69,14 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
       invoke: objectOf({
         needed: { id: COUNT, service: NAME, method: NAME, args: WORDS },
         optional: { node: NAME, isConfirmed: BOOLEAN, startBy: TIME },
+      }),
+    },
+  },
+  failedJobs: {
+    needed: {
+      failedJobs: objectOf({
+        needed: { id: COUNT, service: NAME, node: NAME },
+        optional: { after: COUNT, startBy: TIME },
       }),
     },
   },
@@ -162,6 +172,8 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return maps.run({ type, fields })
         case 'invoke':
           return calls.invoke(value as Invocation)
+        case 'failedJobs':
+          return listFailedJobs(calls, value as FailedJobsQuery)
         case 'nextOf':
           return calls.next(value as number)
         case 'cancelCall':

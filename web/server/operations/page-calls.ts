@@ -12,6 +12,8 @@ const TAB_CALLS_MAX = 8
 /** A new node has to meet its peers first, which would delay each step of a slider. */
 const KEEP_CALLER_MS = 60_000
 
+type Target = Omit<Invocation, 'args' | 'isConfirmed'>
+
 interface OpenCall {
   readonly ending: AbortController
   /** Set while a stream waits until the tab asks for its next value. */
@@ -77,37 +79,26 @@ export class PageCalls {
    * @throws UsageError if the call could not be started; otherwise the error of the call.
    */
   async invoke(invocation: Invocation): Promise<CallReply> {
-    const {
-      id,
-      service,
-      method,
-      node,
-      isConfirmed,
-      startBy = Number.POSITIVE_INFINITY,
-    } = invocation
     const { args, doubts } = readArguments(invocation.args, this.#lyre.limits.jsonBytesMax)
-    if (doubts.length > 0 && !isConfirmed) return { step: 'doubts', doubts }
-    if (this.#open.has(id)) throw new UsageError('a call with this id is still open')
-    if (this.#open.size >= TAB_CALLS_MAX) {
-      throw new UsageError(`${TAB_CALLS_MAX} calls are open: cancel one of them`)
-    }
-    const call: OpenCall = { ending: new AbortController() }
-    const { signal } = call.ending
-    this.#open.set(id, call)
-    signal.addEventListener('abort', () => this.#open.delete(id))
+    if (doubts.length > 0 && !invocation.isConfirmed) return { step: 'doubts', doubts }
+    const call = this.#register(invocation.id)
     return this.#step(call, async () => {
-      if (this.#lyre.device !== undefined) this.#keepCaller()
-      const caller = await this.#ownCaller.borrow(node, signal)
-      const timeoutMs = Math.floor(startBy - this.#lyre.clock.uptime())
-      if (timeoutMs <= 0)
-        throw new CallError('late', 'the call did not reach the server in time, and will not run')
-
-      const options = { name: node, signal, timeoutMs }
-      const remote = useWithStartTimeout(caller, defineService(service), options)
-      const result = await methodOf(remote, method)(...args)
+      const result = await this.#call(invocation, args, call.ending.signal)
       if (isStream(result)) return pull(call, result[Symbol.asyncIterator]())
       return { step: 'result', value: result === undefined ? null : show(result) }
     })
+  }
+
+  /** Like invoke(), for a result that the server reads itself. */
+  async ask(target: Target, args: readonly unknown[]): Promise<unknown> {
+    const call = this.#register(target.id)
+    try {
+      return await this.#call(target, args, call.ending.signal)
+    } catch (error) {
+      throw forPage(error)
+    } finally {
+      end(call)
+    }
   }
 
   /**
@@ -130,6 +121,32 @@ export class PageCalls {
   close(): void {
     for (const call of this.#open.values()) end(call)
     this.#releaseCaller()
+  }
+
+  #register(id: number): OpenCall {
+    if (this.#open.has(id)) throw new UsageError('a call with this id is still open')
+    if (this.#open.size >= TAB_CALLS_MAX) {
+      throw new UsageError(`${TAB_CALLS_MAX} calls are open: cancel one of them`)
+    }
+    const call: OpenCall = { ending: new AbortController() }
+    this.#open.set(id, call)
+    call.ending.signal.addEventListener('abort', () => this.#open.delete(id))
+    return call
+  }
+
+  async #call(
+    { service, method, node, startBy = Number.POSITIVE_INFINITY }: Target,
+    args: readonly unknown[],
+    signal: AbortSignal,
+  ): Promise<unknown> {
+    if (this.#lyre.device !== undefined) this.#keepCaller()
+    const caller = await this.#ownCaller.borrow(node, signal)
+    const timeoutMs = Math.floor(startBy - this.#lyre.clock.uptime())
+    if (timeoutMs <= 0)
+      throw new CallError('late', 'the call did not reach the server in time, and will not run')
+
+    const options = { name: node, signal, timeoutMs }
+    return methodOf(useWithStartTimeout(caller, defineService(service), options), method)(...args)
   }
 
   #keepCaller(): void {
@@ -158,7 +175,9 @@ export class PageCalls {
   }
 }
 
-/** The texts for programs have a uuid and a list of nodes. The page knows the name of the machine. */
+/**
+ * The texts for programs have a uuid and a list of nodes. The page knows the name of the machine.
+ */
 function forPage(error: unknown): unknown {
   if (error instanceof TimeoutError)
     return new CallError(UNANSWERED, 'the call did not reach the device in time, and will not run')
