@@ -260,7 +260,7 @@ export class Simulation {
     const record = this.#record(lyre)
     const { process } = record
     if (process.state === 'crashed') throw new UsageError('this node has crashed already')
-    this.#fault({ type: 'crash', node: record })
+    this.#fault({ type: 'crash', node: record, by })
     if (by === 'kill') for (const end of [...process.ends]) end.destroy()
     process.vanish()
     if (by === 'power' && process.machine.processes.size === 0) this.#turnOff(process.machine)
@@ -276,7 +276,7 @@ export class Simulation {
     for (const process of [...machine.processes]) {
       // A collector has no node before its first start.
       const record = process.node as SimulatedNodeRecord | undefined
-      if (record !== undefined) this.#fault({ type: 'crash', node: record })
+      if (record !== undefined) this.#fault({ type: 'crash', node: record, by: 'power' })
       process.vanish()
       if (record !== undefined) record.isStarted = false
     }

@@ -210,7 +210,9 @@ export class Narrator implements HistoryObserver {
       }
 
       case 'crash':
-        return { kind: 'fault', text: 'crashes', facts: { condition: 'crashed' } }
+        return fault.by === 'power'
+          ? { kind: 'fault', text: 'loses power', facts: { condition: 'unpowered' } }
+          : { kind: 'fault', text: 'crashes', facts: { condition: 'crashed' } }
       case 'pause':
         return { kind: 'fault', text: 'falls asleep', facts: { condition: 'asleep' } }
       case 'resume':

@@ -120,9 +120,7 @@ export function listSeeds(seeds: readonly number[]): string {
 
 /** The faults that began before a run failed, one a line. */
 export function faultLines(verdict: AnyVerdict): string[] {
-  const drawn = playedOf(verdict).map((fault) => ({ at: fault.at, text: describeFault(fault) }))
-  const chosen = isOfScenario(verdict) ? (verdict.failure?.chosen ?? []) : []
-  const faults = [...drawn, ...chosen].sort((one, other) => one.at - other.at)
+  const faults = describedFaults(verdict)
   if (faults.length === 0) return ['no fault had happened']
   const hidden = faults.length - FAULTS_SHOWN_MAX
   const lines = faults.slice(-FAULTS_SHOWN_MAX).map(({ text }) => text)
@@ -266,16 +264,28 @@ export function pageResultOf(outcome: Outcome) {
   const ending = endingOf(outcome)
   if (outcome.type !== 'ended') return { verdict: ending }
   const { verdict } = outcome
-  const faults = playedOf(verdict).map((fault) => ({ at: fault.at, text: describeFault(fault) }))
+  const faults = describedFaults(verdict)
   if (!isOfScenario(verdict)) return { ...verdict, verdict: ending, faults }
   const { virtualSeconds, failure } = verdict
-  const check = failure && { name: failure.check, at: failure.at, seen: failure.text }
+  const check = failure && {
+    name: failure.check,
+    at: failure.at,
+    seen: failure.text,
+    cause: explanationLines(verdict),
+  }
   return { verdict: ending, virtualSeconds, faults, ...(check && { check }) }
 }
 
 /** Indents each line of some texts. */
 export function indent(texts: readonly string[]): string[] {
   return texts.flatMap((text) => text.split('\n').map((line) => `  ${line}`))
+}
+
+/** The faults of the schedule, and those that the scenario has chosen, in their order. */
+function describedFaults(verdict: AnyVerdict): { at: number; text: string }[] {
+  const drawn = playedOf(verdict).map((fault) => ({ at: fault.at, text: describeFault(fault) }))
+  const chosen = isOfScenario(verdict) ? (verdict.failure?.chosen ?? []) : []
+  return [...drawn, ...chosen].sort((one, other) => one.at - other.at)
 }
 
 /** The faults that had begun when the run ended. */
@@ -296,6 +306,11 @@ function causeLines({ cause }: Difference, verdict: ScenarioVerdict): readonly s
 }
 
 function failureLines(verdict: ScenarioVerdict): string[] {
+  return [...faultLines(verdict), ...explanationLines(verdict)]
+}
+
+/** What has failed, and what the programs did and lost before. */
+function explanationLines(verdict: ScenarioVerdict): string[] {
   const { at = 0, text = '', stack = '', ...more } = verdict.failure ?? {}
   const {
     problems = [],
@@ -306,7 +321,6 @@ function failureLines(verdict: ScenarioVerdict): string[] {
   }: Partial<ScenarioFailure> = more
   const frames = stack.split('\n').flatMap((line) => (line.trim() === '' ? [] : line.trim()))
   return [
-    ...faultLines(verdict),
     `at ${formatAsSeconds(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
     ...indent(frames),
     ...(caught === undefined ? [] : caughtLines(caught)),

@@ -134,7 +134,7 @@ export interface PowerCutRecord {
 
 /** An intervention of the test: it created a node, or injected or ended a fault. */
 export type Fault =
-  | { readonly type: 'crash'; readonly node: SimulatedNode }
+  | { readonly type: 'crash'; readonly node: SimulatedNode; readonly by: 'power' | 'kill' }
   /** `isDeaf`: the whole machine sleeps, not only the process. */
   | { readonly type: 'pause' | 'resume'; readonly node: SimulatedNode; readonly isDeaf: boolean }
   | { readonly type: 'create'; readonly node: SimulatedNode }
@@ -393,7 +393,8 @@ export class HistoryRecorder {
 
   fault(fault: Fault): void {
     const node = 'node' in fault ? fault.node.index : -1
-    const { node: _, ...rest } = { node: undefined, ...fault }
+    // The digests in repro files do not cover the kind of a crash.
+    const { node: _, by: __, ...rest } = { node: undefined, by: undefined, ...fault }
     this.trace.add(this.#clock.nowUs, FAULT, node, this.trace.name(JSON.stringify(rest, plain)))
     const record = { at: this.#clock.now, fault }
     for (const observer of this.#observers) observer.fault?.(record)

@@ -144,6 +144,7 @@ t.test('a failed run can be stepped through from its repro file', async (t) => {
   await page.getByRole('button', { name: 'Go to the failure' }).click()
   await shows(page, 'Events', `Only ${finding.node}`)
   await shows(page, 'Details', 'Its peers')
+  await shows(page, 'Cause of the failure', finding.chain[0].text)
   const events = page.locator('.events li')
   const [last, before] = await events.allTextContents()
   await page.getByRole('button', { name: 'Previous event' }).click()
@@ -215,4 +216,23 @@ t.test('a replay shows a fault of HTTP while it lasts', async (t) => {
   const page = await replayFailure(t, UPLOAD)
   const faults = page.locator('.map .faults', { hasText: /servers answer gateway with status 503/ })
   await t.resolves(faults.waitFor())
+})
+
+const UNSYNCED = `import { scenario } from 'lyre/sim'
+export default scenario(({ program, always }) => {
+  program('till', async ({ lyre, disk }) => {
+    JSON.parse(await disk.readFile('total.json', 'utf8').catch(() => '0'))
+    void lyre.every(1_000, () => disk.writeFile('total.json', '{ "total": 17 }'))
+  })
+  always('nothing', () => true)
+}, { faults: 'crash=power' })`
+
+t.test('a replay shows the line that failed, the unsynced file, and the power cut', async (t) => {
+  const page = await replayFailure(t, UNSYNCED)
+  const cause = /scenario\.mjs:4:.*when till lost power.*total\.json .*not synced/s
+  await shows(page, 'Cause of the failure', cause)
+  await shows(page, 'Events', 'till loses power')
+  t.notMatch(await page.locator('.events').textContent(), 'crashes')
+  await page.setViewportSize(PHONE)
+  t.same(await barriersOf(page), [])
 })

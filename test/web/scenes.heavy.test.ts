@@ -44,11 +44,11 @@ t.test('a recording has the contacts and faults of any time, in any order', asyn
     return [nodes[0].condition, ...links.map((link) => link[2]), ...run.faults].join()
   }
   t.same([120, 15, 55, 5, 61].map(at), [
-    'crashed',
+    'unpowered',
     'here,cut,The network separates n0 from all others',
     'here,up',
     'here,up',
-    'crashed,weak',
+    'unpowered,weak',
   ])
 })
 
@@ -62,6 +62,18 @@ async function record(...machines) {
   await Promise.all(nodes.map((node) => node.start()))
   return { simulation, recording, nodes }
 }
+
+t.test('a recording tells a power cut from a crash', async (t) => {
+  const { simulation, recording, nodes } = await record('a', 'b', 'c')
+  simulation.crash(nodes[0], { by: 'kill' })
+  simulation.crash(nodes[1], { by: 'power' })
+  simulation.cutPower('c')
+  const { events } = recording.viewModel({ at: simulation.now })
+  t.strictSame(
+    events.filter(({ kind }) => kind === 'fault').map(({ who, text }) => `${who} ${text}`),
+    ['c loses power', 'b loses power', 'a crashes'],
+  )
+})
 
 t.test('a recording has the sides of all partitions of a time, but not of stalls', async (t) => {
   const { simulation, recording } = await record('a', 'b', 'c', 'd')

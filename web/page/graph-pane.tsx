@@ -93,6 +93,7 @@ function Legend({ viewModel: { run } }: PaneProps): VNode {
         <li key={condition}>
           <Dot condition={condition} />
           {CONDITIONS[condition]}
+          {condition === 'crashed' && ` or ${CONDITIONS.unpowered}`}
         </li>
       ))}
       {!run && (

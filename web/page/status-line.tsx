@@ -92,12 +92,14 @@ function statusOf(props: PaneProps): Status {
 }
 
 function absencesIn({ nodes }: ViewModel): string {
-  const texts = (['evasive', 'silent', 'asleep', 'crashed'] as const).flatMap((wanted) => {
-    const { length } = nodes.filter(
-      ({ condition, kind }) => condition === wanted && kind !== 'browser',
-    )
-    return length > 0 ? `${length} ${CONDITIONS[wanted]}` : []
-  })
+  const texts = (['evasive', 'silent', 'asleep', 'crashed', 'unpowered'] as const).flatMap(
+    (wanted) => {
+      const { length } = nodes.filter(
+        ({ condition, kind }) => condition === wanted && kind !== 'browser',
+      )
+      return length > 0 ? `${length} ${CONDITIONS[wanted]}` : []
+    },
+  )
   const dead = nodes.flatMap(({ name, death }) => (death ? label(name, 20) : []))
   return (dead.length > 0 ? [goneText(dead), ...texts] : texts).join(', ')
 }

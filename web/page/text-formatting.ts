@@ -16,6 +16,7 @@ export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
   silent: 'not answering',
   asleep: 'asleep',
   crashed: 'crashed',
+  unpowered: 'without power',
   gone: 'gone',
 }
 

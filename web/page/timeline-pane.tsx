@@ -2,11 +2,12 @@
 
 import type { VNode } from 'preact'
 import { BARS, type RunPosition, type RunResult, type Timeline } from '../shared/view-model.ts'
-import { IconButton, type PaneProps } from './shared-components.tsx'
+import { IconButton, type PaneProps, Scroller } from './shared-components.tsx'
 import { localized, plain, runTime } from './text-formatting.ts'
 
 type RunProps = PaneProps & { readonly run: RunPosition }
 
+const CAUSE_LENGTH_MAX = 20_000
 const SPEEDS = [0.1, 1, 5, 30, 300]
 
 export function TimePane(props: PaneProps): VNode {
@@ -102,6 +103,8 @@ function Finding({ pageState, run }: RunProps): VNode | null {
   if (at === undefined) return null
 
   const { node, peer, expected, seen }: Partial<RunResult['finding']> = { ...check, ...finding }
+  const cause =
+    check?.cause ?? finding?.chain?.map(({ at, text }) => `${runTime(at)}  ${text}`) ?? []
   const show = (): void => {
     pageState.change({ node: run.failedNode, group: undefined })
     pageState.goTo(at)
@@ -116,7 +119,7 @@ function Finding({ pageState, run }: RunProps): VNode | null {
           {peer && ` and ${peer}`}
         </b>
         {expected !== undefined && <span>Expected: {plain(expected, 200)}</span>}
-        {seen !== undefined && <span>Seen: {plain(seen, 200)}</span>}
+        {seen !== undefined && !check?.cause && <span>Seen: {plain(seen, 200)}</span>}
       </p>
       <button type="button" onClick={show}>
         Go to the failure
@@ -131,6 +134,11 @@ function Finding({ pageState, run }: RunProps): VNode | null {
             </li>
           ))}
         </ol>
+      )}
+      {cause.length > 0 && (
+        <Scroller name="Cause of the failure" class="cause">
+          <pre>{plain(cause.join('\n'), CAUSE_LENGTH_MAX)}</pre>
+        </Scroller>
       )}
     </div>
   )

@@ -153,6 +153,8 @@ export interface RunResult {
     readonly peer: string
     readonly expected: string
     readonly seen: string
+    /** The records that led there, the latest first. */
+    readonly chain?: readonly { readonly at: number; readonly text: string }[]
   }
   /** The check of a scenario that failed. */
   readonly check?: {
@@ -160,6 +162,8 @@ export interface RunResult {
     readonly at: number
     /** More about the failure, such as the error that the check threw. */
     readonly seen?: string
+    /** The lines with which the terminal explains the failure. */
+    readonly cause?: readonly string[]
   }
   /** The faults of the run in words, and when each began. */
   readonly faults?: readonly { readonly at: number; readonly text: string }[]

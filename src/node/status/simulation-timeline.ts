@@ -5,7 +5,14 @@
 export type MomentKind = 'change' | 'message' | 'trouble' | 'fault'
 
 /** The condition of a node. */
-export type NodeCondition = 'here' | 'evasive' | 'silent' | 'asleep' | 'crashed' | 'gone'
+export type NodeCondition =
+  | 'here'
+  | 'evasive'
+  | 'silent'
+  | 'asleep'
+  | 'crashed'
+  | 'unpowered'
+  | 'gone'
 
 /** The state of the node on one machine. */
 export interface NodeFacts {

@@ -26,9 +26,18 @@ const COLOURS = {
   silent: 'bad',
   asleep: 'warn',
   crashed: 'bad',
+  unpowered: 'bad',
   gone: 'faint',
 } as const
-const SIGNS = { here: '', evasive: '?', silent: '!', asleep: 'z', crashed: '×', gone: '' } as const
+const SIGNS = {
+  here: '',
+  evasive: '?',
+  silent: '!',
+  asleep: 'z',
+  crashed: '×',
+  unpowered: '×',
+  gone: '',
+} as const
 
 export class Painter {
   readonly #context: CanvasRenderingContext2D

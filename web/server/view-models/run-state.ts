@@ -10,6 +10,7 @@ import type { ViewDetails, ViewLink, ViewNode } from '../../shared/view-model.ts
 
 /** The most links drawn in the graph. More would only cover each other. */
 const LINKS_MAX = 500
+const ENDED: readonly (NodeCondition | undefined)[] = ['gone', 'crashed', 'unpowered']
 
 interface RecordedNode {
   readonly id: string
@@ -34,7 +35,7 @@ export function advance(state: RunState, moment: Moment): void {
   const known = nodes.get(id)
   if (facts !== undefined) {
     const peers = known?.peers ?? new Map<string, NodeCondition>()
-    if (facts.condition === 'gone' || facts.condition === 'crashed') peers.clear()
+    if (ENDED.includes(facts.condition)) peers.clear()
     nodes.set(id, { id, facts: { ...known?.facts, ...facts } as NodeFacts, peers })
   }
   if (sees?.[1] === 'gone') known?.peers.delete(sees[0])
