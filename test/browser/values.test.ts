@@ -79,6 +79,8 @@ t.test('staff look at a thermometer', async (t) => {
 
   await t.test('a new unit leaves the old points theirs, and zero has no minus', async (t) => {
     host.lyre.set('homeassistant/warmth', hint('°C'))
+    await shows(page, 'All values', '°C')
+    await shows(page, 'Plot of warmth', /^warmth°F.*host 68 °F/)
     for (const ageMs of [4_000, 3_000, 2_000]) host.lyre.set('warmth', -0.04, { ageMs })
     await shows(page, 'Plot of warmth', /^warmth1 node.*unit changes in this plot: °F, °C/)
     await shows(page, 'All values', 'warmth0.0 °C')

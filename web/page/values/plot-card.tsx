@@ -93,8 +93,8 @@ export function PlotCard({
         pointedAt={times[pointed ?? -1]}
         units={shownUnits.flat()}
       />
-      {firstAt !== undefined && <p class="since">Data since {dayTime(firstAt)}</p>}
       <UnitChange units={shownUnits} />
+      {firstAt !== undefined && <p class="since">Data since {dayTime(firstAt)}</p>}
       <ChartBox data={data} point={setPointed} select={select} />
       <Legend
         entries={rows.map((row, index) => ({
@@ -105,7 +105,7 @@ export function PlotCard({
           value: (
             <Quantity
               text={plain(textOf(row, index), 32)}
-              format={pointed === undefined ? row : pastFormatOf(row, units[index]?.[pointed])}
+              format={formatOf(row, lines[index]!, units[index]!, pointed)}
             />
           ),
         }))}
@@ -128,16 +128,26 @@ function distinctUnits(units: readonly (string | undefined)[]): string[] {
   return [...new Set(units)].filter((unit) => unit !== undefined)
 }
 
-/** The decimals of a hint belong to its unit. */
-function pastFormatOf(row: ValueRow, unit = ''): ShownFormat {
-  return { unit, isNumber: true, decimals: unit === (row.unit ?? '') ? row.decimals : undefined }
+/** The format of the number under the pointer, or else of the present value. */
+function formatOf(
+  row: ValueRow,
+  numbers: readonly (number | null)[],
+  units: readonly (string | undefined)[],
+  pointed: number | undefined,
+): ShownFormat {
+  const last = numbers.findLastIndex((number) => number !== null)
+  if (pointed === undefined && numbers[last] !== row.number) return row
+  const unit = units[pointed ?? last] ?? ''
+  // The decimals of a hint belong to its unit.
+  const decimals = unit === (row.unit ?? '') ? row.decimals : undefined
+  return { unit, decimals, isNumber: row.isNumber || pointed !== undefined }
 }
 
 /** @param props `units` has those of each line. */
 function UnitChange({ units }: { readonly units: readonly string[][] }): VNode | null {
   const names = units.find(({ length }) => length > 1)?.map((unit) => unit || 'none')
   if (names === undefined) return null
-  return <p class="since warn">The unit changes in this plot: {plain(names.join(', '), 100)}</p>
+  return <p class="empty warn">The unit changes in this plot: {plain(names.join(', '), 100)}</p>
 }
 
 type PlotProps = Pick<PaneProps, 'pageState'> & { readonly plot: Plot }
