@@ -11,14 +11,14 @@ import { createNodes } from '../support/nodes.ts'
 const MARKUP = '<img src=x onerror=alert(1)>'
 const picks = defineQueue('picks')
 
-/** The jobs have the ids 1 to `count`. A retry succeeds. */
-async function openWarehouse(t, count, options = {}) {
+/** The jobs have the ids 1 to `count`. */
+async function openWarehouse(t, count, { failureCount = 1, ...options } = {}) {
   const { host, server, open, beaconPort } = await openSite(t, options)
   const [{ lyre }] = await createNodes(t, ['office'], { beaconPort, state: newFolder(t) })
   lyre.on('warning', () => {})
   await hostQueue(lyre, picks, { attemptsMax: 1 })
   await work(lyre, picks, ({ bin }, { attempt }) => {
-    if (attempt === 1)
+    if (attempt <= failureCount)
       throw new Error(bin % 4 === 0 ? `${MARKUP} is locked` : `bin ${bin} is empty`)
   })
 
@@ -82,6 +82,13 @@ t.test('staff handle 84 failed jobs', async (t) => {
     await shows(page, 'Jobs', /No failed job.*Retried 61 jobs\./)
     t.strictSame([await countOf('failed'), await countOf('discarded')], [0, 22])
   })
+})
+
+t.test('a job that fails again is back in the table', async (t) => {
+  const { page, button } = await openWarehouse(t, 1, { failureCount: 2 })
+  await button('Failed jobs').click()
+  await button('Retry 1').click()
+  await t.resolves(shows(page, 'Jobs', 'attempt 2 on office'))
 })
 
 t.test('a page that only shows has the problem, and no jobs', async (t) => {

@@ -13,6 +13,8 @@ import { failureOfQueue } from './queue-problems.ts'
 
 const SHORT_LIST = 10
 const MORE_ROWS = 100
+/** A page notices a change of a problem that lasts this long. */
+const RECHECK_MS = 3_000
 const VERBS = { retry: 'Retry', discard: 'Discard' } as const
 
 type QueueProps = CallerProps & { readonly queue: QueueRow }
@@ -59,6 +61,13 @@ function Queue(props: QueueProps): VNode {
   useEffect(() => {
     if (isWanted) void list.refresh()
   }, [isWanted, problem])
+
+  // A job that fails again at once leaves the problem as it was.
+  useEffect(() => {
+    if (!isWanted || list.isActing || list.report.text === '') return undefined
+    const timer = setTimeout(() => list.refresh(), RECHECK_MS)
+    return () => clearTimeout(timer)
+  }, [isWanted, list.report])
 
   const jobs = (problem && list.jobs) || []
   const { text, hasFailed } = list.report

@@ -129,12 +129,14 @@ export function useEditor(map: EditedMap): Editor {
     const json = typeof value === 'number' ? localized(value) : textOf(value)
     const text = settings.isSecret(key) ? '' : json
     const versions = new Map([[key, seenVersion(copy, key)]])
+    // The server knows the expiry of its own entry, but not that of a stranded one.
+    const isExpiryTaken = row.writtenAt === copy.get(key)?.writtenAt
     replace({
       key,
       text,
       edits: new Map(),
       expires,
-      isExpiryTaken: true,
+      isExpiryTaken,
       taken: { ...row },
       versions,
     })
