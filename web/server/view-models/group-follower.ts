@@ -2,7 +2,7 @@
 // member costs the sender a copy, so it stays out of a stream that no tab shows.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { type Lyre, type ShoutEvent, UsageError } from '../../../src/index.ts'
+import { type EventOf, type Lyre, UsageError } from '../../../src/index.ts'
 import { knownValues } from '../../../src/libraries/kit.ts'
 import { listen } from '../../../src/node/reporting/library-listeners.ts'
 import { isPassiveVisitor } from '../../../src/visitors/visitor-headers.ts'
@@ -75,7 +75,7 @@ export class GroupFollower {
       if (this.#isShown(name, senders)) this.#return(name)
   }
 
-  #measure({ peer, group, content }: ShoutEvent): void {
+  #measure({ peer, group, content }: EventOf<'shout'>): void {
     if (isInternal(group) || this.#left.has(group)) return
     const traffic = this.#traffic.get(group) ?? { meter: new ShoutMeter(), senders: new Set() }
     const { meter, senders } = traffic

@@ -5,8 +5,8 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import { readableContent } from '../../../protocol/services/exact-shouts.ts'
 import {
+  type EventOf,
   type ExitCause,
-  type ExitEvent,
   type Lyre,
   type LyreEvent,
   type Peer,
@@ -312,7 +312,7 @@ export class LiveView {
     else this.#add(update, update.kind === 'message' ? this.#messages : this.#changes)
   }
 
-  #handleExit(event: ExitEvent, now: number): void {
+  #handleExit(event: EventOf<'exit'>, now: number): void {
     const { peer } = event
     const heardAt = this.#nodeTable.handleExit(event, this.#statuses.handleExit(peer.uuid), now)
     this.#missingDevices.handleExit(peer.device, heardAt)

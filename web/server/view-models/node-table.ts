@@ -3,7 +3,7 @@
 
 import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER } from '../../../protocol/zre/zre.ts'
-import type { ExitEvent, Lyre, Peer } from '../../../src/index.ts'
+import type { EventOf, Lyre, Peer } from '../../../src/index.ts'
 import { isNameless } from '../../../src/node/status/peer-identity.ts'
 import type { NodeStatus, ViewDetails, ViewNode, ViewProblem } from '../../shared/view-model.ts'
 import { deviceDetails, deviceField } from './missing-devices.ts'
@@ -154,7 +154,11 @@ export class NodeTable {
   }
 
   /** @returns when the node was last heard. */
-  handleExit({ peer, cause }: ExitEvent, reports: readonly ViewProblem[], now: number): number {
+  handleExit(
+    { peer, cause }: EventOf<'exit'>,
+    reports: readonly ViewProblem[],
+    now: number,
+  ): number {
     const live = this.#liveNodes.get(peer.uuid)
     if (live === undefined) return Math.round(now)
     this.#liveNodes.delete(peer.uuid)
