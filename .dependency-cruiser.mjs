@@ -11,11 +11,11 @@ const ORDER = {
   'protocol/peers/':
     'peer < effects.ts, elections.ts, members.ts, pending-connections.ts < delivery, liveness < dialling < groups.ts, options.ts < peer-machine-state.ts < rules < last-deliveries.ts, sync < harmony.ts',
   'src/':
-    'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project, visitors < fleet, log-store < pipe',
+    'errors.ts + base + host < node < libraries < saved-key-file.ts < create.ts < index.ts < formats, json-lines, project, visitors < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'close-reasons.ts, host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'reporting < lifecycle < usage-warnings, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings < driver.ts < burst-error.ts < congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-assembly.ts < lyre.ts < node-internals.ts < additions',
+    'node-addresses.ts, node-timer.ts, warnings < events < node-part.ts < advice, security < transport < discovery < run < channels, loops < descriptions, lists, log, values < diagnostics + health + metrics + status + tracing < options, public-node.ts, state < devices < siblings, wiring < driver.ts < burst-error.ts < congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-core.ts < starting, stopping, sync-waits.ts < node-assembly.ts < node-internals.ts < sibling-creation.ts < lyre.ts < collector, pairing, prometheus, typed',
   'sim/':
     'world < assertions.ts + devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < index.ts',
   'web/': 'shared < client, server < page',
@@ -39,7 +39,7 @@ const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** The engines of subcommands. They know neither flags nor the terminal. */
 const ENGINES = 'src/fleet/ src/log-store/ src/pipe/'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/create.ts src/host/system/ src/formats/ src/json-lines/ src/visitors/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/create.ts src/saved-key-file.ts src/host/system/ src/formats/ src/json-lines/ src/visitors/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /**
  * Gives the entries to programs that are files, with a simulated machine in place of the real one
@@ -64,10 +64,11 @@ const SHOUTS = 'protocol/services/exact-shouts.ts'
 
 /** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
 const HELPERS =
-  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/text-encoding.ts src/base/times.ts src/base/version.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
+  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/text-encoding.ts src/base/times.ts src/base/version.ts src/base/warn.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
 
 /** What the command and the fleet code need of nodes, and users do not. */
-const UNEXPORTED = 'protocol/status/shared-causes.ts src/libraries/devices/has-devices.ts'
+const UNEXPORTED =
+  'protocol/status/shared-causes.ts src/libraries/devices/has-devices.ts src/saved-key-file.ts'
 
 /** The project file, lines of JSON, formats of downloads and visitors: no part of the API. */
 const SHARED = 'src/project/ src/json-lines/ src/formats/ src/visitors/'
@@ -85,18 +86,18 @@ const IMPORTS_ONLY = {
   'src/project/':
     'protocol/ src/errors.ts src/base/ src/node/options/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
   // The fleet code may use the inside of updates, so that its needs do not become exports.
-  'src/fleet/': `protocol/base/ protocol/updates/ protocol/zre/zre.ts src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/credentials.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
+  'src/fleet/': `protocol/base/ protocol/updates/ protocol/zre/zre.ts src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts ${NODE_INTERNALS} src/base/credentials.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/base/text-encoding.ts src/index.ts ${LIBRARY_ENTRIES} ${UNEXPORTED}`,
   'src/log-store/': `src/index.ts src/json-lines/ src/base/disk-reserve.ts ${HELPERS}`,
   'src/pipe/': `src/index.ts src/node/log/foreign-levels.ts src/node/log/stream-backpressure.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
-  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/additions/ src/node/options/ src/node/reporting/ src/node/security/ sim/scenarios/files/`,
+  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/collector/ src/node/events/ src/node/options/ src/node/pairing/ src/node/security/ sim/scenarios/files/`,
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts protocol/base/addresses.ts protocol/base/endpoints.ts protocol/feeds/storage.ts ${NODE_INTERNALS} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/status/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
-  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${SHOUTS} ${HELPERS} ${SHARED} cli/terminal/`,
+  'cli/': `src/index.ts protocol/base/addresses.ts protocol/base/endpoints.ts protocol/feeds/storage.ts ${NODE_INTERNALS} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${SHOUTS} ${HELPERS} ${SHARED} ${UNEXPORTED} ${ENGINES} protocol/chat/ protocol/log/log.ts src/node/diagnostics/findings.ts sim/index.ts sim/checker/findings.ts sim/runs/ sim/sweeps/ web/server/index.ts dist/web/built.js`,
+  'cli/shared/': `src/index.ts src/saved-key-file.ts ${TEXT_OPTIONS} ${SHOUTS} ${HELPERS} ${SHARED} cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
 }
@@ -113,7 +114,7 @@ const IMPORTED_ONLY_BY = {
   'protocol/index.ts': 'sim/ web/',
   'src/host/disk/': 'src/host/system/ sim/',
   [SOCKETS]: `${ZEROMQ} sim/`,
-  'src/host/system/': `src/index.ts src/create.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ src/fleet/common/versions.ts src/fleet/laptop/secret-record.ts ${PROGRAM_ENTRIES}`,
+  'src/host/system/': `src/index.ts src/create.ts src/saved-key-file.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ src/fleet/common/versions.ts src/fleet/laptop/secret-record.ts ${PROGRAM_ENTRIES}`,
 }
 
 /**
@@ -123,9 +124,9 @@ const IMPORTED_ONLY_BY = {
 const PACKAGES = {
   'src/base/text-encoding.ts': '@exodus/bytes',
   'src/host/system/': 'node:* multicast-dns @noble/ciphers',
-  'src/node/reporting/ src/node/lifecycle/ src/node/channels/ src/node/log/ src/node/status/ src/node/additions/':
+  'src/node/channels/ src/node/collector/ src/node/events/ src/node/log/ src/node/pairing/ src/node/status/ src/node/typed/':
     'eventemitter3',
-  'src/node/*.ts src/node/siblings/': 'eventemitter3 uuid',
+  'src/node/*.ts src/node/siblings/ src/node/wiring/': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`src/json-lines/ ${ENGINES} ${ZEROMQ}`]: 'node:*',
   'src/formats/': 'node:* fflate',
@@ -256,8 +257,7 @@ export default {
   options: {
     tsPreCompilationDeps: true,
     tsConfig: { fileName: 'tsconfig.json' },
-    // internals.ts gives all parts of a node the type of the whole, which imports these parts.
-    doNotFollow: { path: ['(^|/)(node_modules|dist[^/]*)/', '^src/base/internals.ts$'] },
+    doNotFollow: { path: '(^|/)(node_modules|dist[^/]*)/' },
     enhancedResolveOptions: {
       exportsFields: ['exports'],
       conditionNames: ['import', 'require', 'node', 'default'],

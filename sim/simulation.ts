@@ -7,11 +7,11 @@ import { isOn } from '../src/base/boolean-settings.ts'
 import { refuseUnknownOptions } from '../src/base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../src/errors.ts'
 import type { CompleteHost } from '../src/host/host.ts'
-import type { Collector, CollectorOptions } from '../src/node/additions/collector/collector.ts'
+import type { Collector, CollectorOptions } from '../src/node/collector/collector.ts'
+import type { LyreEvent } from '../src/node/events/events.ts'
 import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options/options.ts'
 import { copyNodeOptions } from '../src/node/options/settings.ts'
-import type { LyreEvent } from '../src/node/reporting/events.ts'
 import type { NetworkKey } from '../src/node/security/network-key.ts'
 import { createDevices, type SimulatedDevices, type SimulatedDevicesOptions } from './devices.ts'
 import { NodeCreator } from './node-creator.ts'
@@ -175,6 +175,7 @@ export class Simulation {
       disk: true,
       event: true,
       fault: true,
+      getsValueWhispers: true,
       message: true,
       octets: true,
       powerCut: true,

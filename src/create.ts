@@ -2,22 +2,27 @@
 // exports if a program needs only a node.
 
 import { hideOwnSecrets } from './base/secret-redaction.ts'
-import { awaitedBy, noteSignal } from './base/signalled-stop.ts'
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
-import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
+import { userVariables } from './host/system/user-key-path.ts'
+import { usageWarningsOf } from './node/advice/usage-warnings.ts'
+import { listenerOf } from './node/events/library-listeners.ts'
 import { Lyre } from './node/lyre.ts'
+import { awaitedBy, noteSignal } from './node/node-internals.ts'
 import { withDevNetwork } from './node/options/dev-network.ts'
 import { withVariables } from './node/options/environment-options.ts'
 import { type KeyPlaces, readUserKey, withMachineKey } from './node/options/machine-key.ts'
 import type { LyreOptions } from './node/options/options.ts'
-import { listenerOf } from './node/reporting/library-listeners.ts'
 import { readKeyFile } from './node/security/key-file.ts'
 import type { NetworkKey } from './node/security/network-key.ts'
-import { usageWarningsOf } from './node/usage-warnings/usage-warnings.ts'
+import { savedKeyFile } from './saved-key-file.ts'
 
 /** Where this process finds the key of its machine. */
-export const KEY_PLACES: KeyPlaces = { host: systemHost, variables: userVariables, userKeyFile }
+export const KEY_PLACES: KeyPlaces = {
+  host: systemHost,
+  variables: userVariables,
+  userKeyFile: savedKeyFile,
+}
 
 /**
  * Creates a node. It does nothing on the network until you call start(). Without the option

@@ -26,6 +26,7 @@ export class RunNodes {
   readonly simulation: Simulation
   readonly slots: readonly NodeSlot[]
   readonly #prepare: PrepareNode
+  readonly #started: ((slot: NodeSlot) => void) | undefined
 
   constructor(
     simulation: Simulation,
@@ -34,22 +35,26 @@ export class RunNodes {
       subnets,
       options,
       prepare,
+      started,
     }: {
       readonly count: number
       /** Each machine has an interface on each of these subnets. */
       readonly subnets: readonly string[]
       readonly options: (index: number) => LyreOptions
       readonly prepare: PrepareNode
+      /** The code after `await lyre.start()`. */
+      readonly started?: (slot: NodeSlot) => void
     },
   ) {
     this.simulation = simulation
     this.#prepare = prepare
+    this.#started = started
 
     const slots: NodeSlot[] = []
     for (let index = 0; index < count; index++) {
       const headers = { [SLOT_HEADER]: `${index}` }
       const place = { machine: machineOf(index), subnet: subnets }
-      const lyre = simulation.createLyre({ headers, isInternal: true, ...options(index) }, place)
+      const lyre = simulation.createLyre({ headers, ...options(index) }, place)
       const slot: NodeSlot = { index, lyre, state: 'stopped', asleep: false }
       slots.push(slot)
       prepare(slot)
@@ -74,11 +79,16 @@ export class RunNodes {
     this.#settle(slot, slot.lyre.start(), 'started')
   }
 
-  /** Stops a node. It gets `lingerMs` to send queued messages. */
-  stop(slot: NodeSlot, lingerMs = 1_000): void {
+  /** Stops a node. Without `lingerMs`, it waits for the recipients of its messages. */
+  stop(slot: NodeSlot, lingerMs?: number): void {
     if (slot.state !== 'started' || slot.asleep) return
     slot.state = 'moving'
     this.#settle(slot, slot.lyre.stop({ lingerMs }), 'stopped')
+  }
+
+  /** Stops a node whose start() has not resolved yet. */
+  interrupt(slot: NodeSlot): void {
+    if (slot.lyre.state === 'starting') this.#settle(slot, slot.lyre.stop(), 'stopped')
   }
 
   /** Ends a node without a goodbye. */
@@ -136,7 +146,9 @@ export class RunNodes {
   #settle(slot: NodeSlot, done: Promise<void>, state: 'started' | 'stopped'): void {
     const { lyre } = slot
     const settle = () => {
-      if (slot.lyre === lyre && slot.state === 'moving') slot.state = state
+      if (slot.lyre !== lyre || slot.state !== 'moving' || lyre.state !== state) return
+      slot.state = state
+      if (state === 'started') this.#started?.(slot)
     }
     // start() fails if another program has taken the port. The node can be started again.
     done.then(settle, () => {

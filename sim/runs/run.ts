@@ -4,16 +4,17 @@
 // A plan is plain JSON, and the same plan repeats the run.
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
+import { LISTEN_MS } from '../../protocol/peers/dialling/discovery-progress.ts'
 import { checkInteger } from '../../src/base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../src/errors.ts'
-import type { Collector } from '../../src/node/additions/collector/collector.ts'
+import type { Collector } from '../../src/node/collector/collector.ts'
 import type { LogLine } from '../../src/node/log/lines.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import { splitList } from '../../src/node/options/flag-options.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
-import type { Moment } from '../../src/node/status/simulation-timeline.ts'
-import type { WireEvent } from '../../src/node/status/wire-reporter.ts'
+import type { Moment } from '../../src/node/tracing/simulation-timeline.ts'
+import type { WireEvent } from '../../src/node/tracing/wire-reporter.ts'
 import type { RunNetwork } from '../checker/checked-nodes.ts'
 import { Checker } from '../checker/checker.ts'
 import type { Finding } from '../checker/findings.ts'
@@ -71,6 +72,11 @@ export interface RunOptions {
    * quarter of the runs of up to 20 nodes.
    */
   readonly wifi?: RunWifi
+  /**
+   * As in Plan.
+   * @internal
+   */
+  readonly bareNodes?: true
 }
 
 /** All settings of a run, as plain JSON. The same plan repeats the run. */
@@ -97,6 +103,12 @@ export interface Plan {
   readonly log?: LogLevel
   /** Missing if machines have cables. */
   readonly wifi?: WifiSettings
+  /**
+   * The nodes have no search at their start, no patient stop, no copies and no error for a burst.
+   * Only kept seeds set this, because they have found their faults with such nodes.
+   * @internal
+   */
+  readonly bareNodes?: true
 }
 
 /** The progress of a run. */
@@ -247,6 +259,7 @@ export function planRun(options: RunOptions): Plan {
     faults: readFaults(faults, random.fork('faults')),
     ...(log !== undefined && { log }),
     ...planWifi(wifi),
+    ...(options.bareNodes && { bareNodes: true }),
   }
 }
 
@@ -269,6 +282,7 @@ const RUN_OPTIONS = {
   calmMs: true,
   log: true,
   wifi: true,
+  bareNodes: true,
 }
 const PLAN_FIELDS = { ...RUN_OPTIONS, stormMs: true, hostiles: true, schedule: true }
 const CALLBACKS = { progress: true, wallMs: true, trace: true, wire: true, moment: true, log: true }
@@ -385,16 +399,16 @@ class RunInProgress {
     this.#plan = plan
     this.#watch = watch
     this.#untilMs = untilMs
-    this.#workload = createWorkload(plan.workload, random.fork('workload'), (lyre) =>
-      this.#ask(lyre),
-    )
+    this.#workload = createWorkload(plan.workload, random.fork('workload'), {
+      ask: (lyre) => this.#ask(lyre),
+      ledger: () => this.#checker.ledger,
+    })
 
     // With several subnets there are no routers, so only nodes with several interfaces connect
     // them.
     const routed = this.#workload.subnets.length === 1
     this.#simulation = new Simulation({ seed, fidelity, routed, wifi })
 
-    const hasShortQueues = plan.workload === 'flap' || plan.workload === 'flood'
     const { trace, wire, moment } = this.#guardedCallbacks()
     this.#narrator = moment && new Narrator(moment)
     if (this.#narrator !== undefined) this.#simulation.observe(this.#narrator)
@@ -403,7 +417,7 @@ class RunInProgress {
     const checkerOptions = {
       faults,
       nodeCount: nodes,
-      hasShortQueues,
+      hasShortQueues: this.#workload.hasShortQueues,
       hasWifi: wifi !== undefined,
       networks,
       trace,
@@ -411,7 +425,8 @@ class RunInProgress {
     this.#checker = new Checker(this.#simulation, checkerOptions)
 
     this.#applicationFaults = new ApplicationFaults(this.#simulation, {
-      faults,
+      // A handler that throws would keep an event from the listeners of an obvious program.
+      faults: plan.workload === 'obvious' ? NO_FAULTS : faults,
       random: random.fork('habits'),
       blame: (node, about) => this.#checker.blame(node, about),
     })
@@ -420,14 +435,21 @@ class RunInProgress {
       count: nodes,
       subnets: this.#workload.subnets,
       options: (index) => ({
+        // Unlike createLyre(), a simulation has no search by default.
+        ...(plan.bareNodes ? { isInternal: true } : { searchMs: LISTEN_MS }),
         ...this.#applicationFaults.options(this.#workload.options(index)),
         ...(wire !== undefined && { wire }),
         ...this.#logOptions(index),
       }),
       prepare: (slot) => {
+        // A node prints its advice to the program if nothing listens.
+        slot.lyre.on('warning', () => {})
+        // A reader of events() subscribes to values, and must not change the run by that.
+        if (!plan.bareNodes && plan.workload !== 'obvious') slot.lyre.on('value', () => {})
         this.#workload.prepare(slot)
         this.#applicationFaults.prepare(slot.lyre)
       },
+      started: (slot) => this.#workload.handleStart?.(slot),
     })
     this.#collector = this.#createCollector()
 

@@ -2,8 +2,8 @@
 // docs/internals.md says how to use them. The package does not export it.
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import { internalsOf, requireInternals } from '../base/internals.ts'
 import type { Lyre } from '../node/lyre.ts'
+import { INTERNALS } from '../node/node-internals.ts'
 
 export { onAbort, pause } from '../base/abort-signals.ts'
 export {
@@ -34,7 +34,12 @@ export { describeAbsence, nameOfNode } from '../base/peer-names.ts'
 export { isExpectedAs } from '../base/peer-words.ts'
 export { type ProcessStat, parseProcessStat } from '../base/process-stat.ts'
 export { ResettableTimer } from '../base/resettable-timer.ts'
-export { hideSecrets, withoutOwnSecrets } from '../base/secret-redaction.ts'
+export {
+  hideSecrets,
+  rereadOwnSecrets,
+  withoutKnownSecrets,
+  withoutOwnSecrets,
+} from '../base/secret-redaction.ts'
 export { SerialQueue } from '../base/serial-queue.ts'
 export { formatSize } from '../base/sizes.ts'
 export { sorted } from '../base/sort-order.ts'
@@ -77,33 +82,27 @@ export type {
   Storage,
 } from '../host/host.ts'
 export { saveFile } from '../host/saving/save-file.ts'
+export { warnOfDates } from '../node/advice/dates.ts'
+export { usageWarningsOf } from '../node/advice/usage-warnings.ts'
 export type { Channel, ChannelMessage } from '../node/channels/channel.ts'
-export { peerChannelsOf } from '../node/channels/peer-channels.ts'
 export type { SendQueues, SlowPeers } from '../node/channels/slow-peers.ts'
-export { describerOf } from '../node/descriptions/describer.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/peer-descriptions.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
-export { meetChannel } from '../node/ending/young-node-delivery.ts'
+export { text, type ValueEvent } from '../node/events/events.ts'
+export { listen } from '../node/events/library-listeners.ts'
+export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'
+export { Histogram } from '../node/metrics/histogram.ts'
+export type { MetricSource } from '../node/metrics/library-metrics.ts'
+export type { MetricSample, Metrics } from '../node/metrics/metrics.ts'
 export type {
   DeliveryLimits,
   EndWarning,
   Exit,
   ReportUnsent,
   Unsent,
-} from '../node/lifecycle/stop-participant.ts'
-export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'
-export { text, type ValueEvent } from '../node/reporting/events.ts'
-export { listen } from '../node/reporting/library-listeners.ts'
-export { logFailure } from '../node/reporting/log-failure.ts'
-export type { WarningEvent } from '../node/reporting/warning-event.ts'
-export type { WarningCode, WarningOptions } from '../node/reporting/warnings.ts'
-export { beginsAsPrivateKey } from '../node/security/private-keys.ts'
-export { Histogram } from '../node/status/histogram.ts'
-export type { MetricSource } from '../node/status/library-metrics.ts'
-export type { MetricSample, Metrics } from '../node/status/metrics.ts'
-export { warnOfDates } from '../node/usage-warnings/dates.ts'
-export { usageWarningsOf } from '../node/usage-warnings/usage-warnings.ts'
-export { wantUnseen } from '../node/values/hidden-subscriptions.ts'
+} from '../node/run/stop-tasks.ts'
+export { hasPrivateKey } from '../node/security/private-keys.ts'
+export { meetChannel } from '../node/stopping/young-node-delivery.ts'
 export { checkJsonWrite } from '../node/values/json-writes.ts'
 export {
   type InputAt,
@@ -118,6 +117,9 @@ export {
   validatorsOf,
 } from '../node/values/key-validators.ts'
 export { VALUES_CHANNEL } from '../node/values/values.ts'
+export { logFailure } from '../node/warnings/log-failure.ts'
+export type { WarningEvent } from '../node/warnings/warning-event.ts'
+export type { WarningCode, WarningOptions } from '../node/warnings/warnings.ts'
 export { awaitAnswers, doubtOf } from './await-answers.ts'
 export { ClosableEmitter } from './closable-emitter.ts'
 export { Scope } from './scope.ts'
@@ -133,7 +135,7 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
   return (lyre) => {
     // Key by the node's internals, so that a wrapper object gets the same state as the node that it
     // wraps.
-    const node = internalsOf(lyre) ?? lyre
+    const node = INTERNALS.get(lyre) ?? lyre
     if (!states.has(node)) states.set(node, create(lyre))
     return states.get(node) as State
   }
@@ -144,7 +146,15 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
  * later changes itself. It does not count as a read of the program either.
  */
 export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
-  return requireInternals(lyre).openValues().list(key)
+  return INTERNALS.require(lyre).openValues().list(key)
 }
-export type { LoopOwner } from '../node/lifecycle/work-context.ts'
-export { heldEventsOf, settingsOf, workContextOf } from '../node/node-internals.ts'
+export { createWarning } from '../base/warn.ts'
+export type { LoopOwner } from '../node/loops/work-context.ts'
+export {
+  describerOf,
+  heldEventsOf,
+  peerChannelsOf,
+  settingsOf,
+  wantUnseen,
+  workContextOf,
+} from '../node/node-internals.ts'

@@ -19,7 +19,7 @@ export function builtPage() {
 
 /** The entry 'lyre' for a bundler with the settings for browsers. See web/client/services.ts. */
 const MAIN_ENTRY = `import { switchToNode } from '../web/client/services.mjs'
-import * as services from './services/index.mjs'
+import * as services from './libraries/services/index.mjs'
 export * from './index.bundler.mjs'
 switchToNode(services)
 `
@@ -98,7 +98,7 @@ function buildPage() {
     name,
     readFileSync(`cli/subcommands/dev/injected/${name}`, 'utf8'),
   ])
-  const declared = readFileSync('src/node/reporting/codes.ts', 'utf8')
+  const declared = readFileSync('src/node/warnings/codes.ts', 'utf8')
   const codes = [...declared.matchAll(/^ {2}'?([\w-]+)'?: Code</gm)].map(([, name]) => name)
   const code = `export const FILES = ${JSON.stringify(files, null, 2)}
 export const RELOAD_GUARD = ${JSON.stringify(guard)}

@@ -6,7 +6,6 @@ import { parseForeignJson } from '../../../protocol/base/untrusted-json.ts'
 import { ELLIPSIS } from '../../../protocol/log/field-conversion.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
 import { Credentials } from '../../base/credentials.ts'
-import { internalsOf } from '../../base/internals.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import {
@@ -116,7 +115,7 @@ export function logSink(
     throw new UsageError(`level has to be one of ${levels}, not ${String(fallback)}`)
   }
 
-  const credentials = internalsOf(lyre)?.credentials ?? new Credentials()
+  const credentials = Credentials.of(lyre)
   let isPaced = false
   let backpressure: StreamBackpressure | undefined
   const log = (line: Line) => {

@@ -4,7 +4,7 @@ import type { LogLevel } from '../../../protocol/log/log.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
 import type { OverflowPolicy } from '../../../protocol/peers/options.ts'
 import type { NetworkKey } from '../security/network-key.ts'
-import type { WireEvent } from '../status/wire-reporter.ts'
+import type { WireEvent } from '../tracing/wire-reporter.ts'
 
 /** The options of a node. All have defaults. */
 export interface LyreOptions {
@@ -225,8 +225,8 @@ export interface LogOptions {
    */
   readonly publish?: boolean | undefined
   /**
-   * The fields and environment variables that stay readable in records and problems, although they
-   * have the names of credentials, such as `token` or `TEAM_TOKEN`. Default: none.
+   * The fields and environment variables that stay readable in records, problems and thrown errors,
+   * although they have the names of credentials, such as `token` or `TEAM_TOKEN`. Default: none.
    */
   readonly readable?: readonly string[] | undefined
 }

@@ -12,17 +12,18 @@ import type { SavedRuns } from '../../../protocol/log/saved-log-format.ts'
 import { readProblem } from '../../../protocol/status/status.ts'
 import { ID_HEADER, INCARNATION_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Stamp } from '../../base/node-clock.ts'
+import { createWarning } from '../../base/warn.ts'
 import { UsageError } from '../../errors.ts'
 import type { Folder, Storage } from '../../host/host.ts'
-import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
-import type { Loss, Problems } from '../reporting/problems.ts'
-import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { RememberedPeer, StateDiagnostics } from '../diagnostics/diagnostics.ts'
+import { ofState } from '../diagnostics/findings.ts'
+import type { SavedExpected } from '../health/expected-peers.ts'
+import type { Expected } from '../health/missing-peers.ts'
+import type { NodePart, PeerChange } from '../node-part.ts'
 import { STARTS_FILE } from '../security/sealed-mark.ts'
-import type { RememberedPeer, StateDiagnostics } from '../status/diagnostics.ts'
-import type { SavedExpected } from '../status/expected-peers.ts'
-import { ofState } from '../status/findings.ts'
-import type { Expected } from '../status/missing-peers.ts'
 import type { SavedLosses } from '../status/status.ts'
+import type { Loss, Problems } from '../warnings/problems.ts'
+import type { WarningEvent } from '../warnings/warning-event.ts'
 
 const IDENTITY = 'lyre-identity.json'
 const PEERS = 'lyre-peers.json'
@@ -300,7 +301,7 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
     this.#nodeProblems?.raise(this, 'state-unwritten', `${text}: ${causes[0]?.remedy}`)
     if (this.#hasWarned) return
     this.#hasWarned = true
-    this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes })
+    this.#warn?.(createWarning('state-unwritten', text, causes))
   }
 
   diagnostics(): { readonly identity: StateDiagnostics } {
@@ -431,8 +432,7 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
     if (text === undefined) this.#nodeProblems?.clear(this, 'state-unwritten', LOCK_TOPIC)
     else {
       this.#nodeProblems?.raise(this, 'state-unwritten', text, { topic: LOCK_TOPIC })
-      if (text !== before)
-        this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes: [] })
+      if (text !== before) this.#warn?.(createWarning('state-unwritten', text))
     }
   }
 

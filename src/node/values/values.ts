@@ -23,12 +23,13 @@ import {
   VALUE_KEY_BYTES_MAX,
 } from '../../../protocol/values/values.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import { createWarning } from '../../base/warn.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
 import { SlowPeers } from '../channels/slow-peers.ts'
-import type { LyreEvent, ValueEvent } from '../reporting/events.ts'
-import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { LyreEvent, ValueEvent } from '../events/events.ts'
+import type { WarningEvent } from '../warnings/warning-event.ts'
 import { OwnSubscriptions, type SubscriptionsNode } from './own-subscriptions.ts'
 
 /** A call of set(). */
@@ -257,7 +258,7 @@ export class Values {
     if (isOfProgram && !this.#hasWarned && !mayBeWanted(this.#ownSubscriptions.list(), key)) {
       this.#hasWarned = true
       const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
-      this.#node.warn({ type: 'warning', code: 'value-unwanted', text, causes: [] })
+      this.#node.warn(createWarning('value-unwanted', text))
     }
     const known = this.#theirs.list(key, this.#node.clock.now())
     return known.filter((value) => isWanted(this.#shown, value.key))
@@ -309,10 +310,14 @@ export class Values {
       }
       if (this.#own.isPending(uuid)) this.#send(uuid)
     } else if (event.type === 'exit') this.#peerSubscriptions.handleExit(event.peer.uuid)
-    else if (event.type === 'stop') this.#forget(this.#theirs.clear())
     // Raise the problem again, because it expires after a minute, and a new peer such as
     // `lyre status` has to see it.
     else if (event.type === 'enter' && this.#node.rights.hasDevices) this.#checkOwn()
+  }
+
+  /** The node has left the network, and forgets the kept values too. */
+  handleStop(): void {
+    this.#forget(this.#theirs.clear())
   }
 
   /** The list of devices has changed. */
