@@ -3,7 +3,7 @@
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Peer } from '../../../src/index.ts'
-import { isNameless } from '../../../src/node/status/peer-identity.ts'
+import { isNameless } from '../../../src/node/health/peer-identity.ts'
 import type { AlarmSubject, ViewDevice, ViewProblem } from '../../shared/view-model.ts'
 import { deviceField } from './missing-devices.ts'
 

@@ -4,7 +4,7 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type EventOf, type Lyre, UsageError } from '../../../src/index.ts'
 import { knownValues } from '../../../src/libraries/kit.ts'
-import { listen } from '../../../src/node/reporting/library-listeners.ts'
+import { listen } from '../../../src/node/events/library-listeners.ts'
 import { isPassiveVisitor } from '../../../src/visitors/visitor-headers.ts'
 import { concerns, type ViewQuery } from '../../shared/view-model.ts'
 import { ShoutMeter } from './shout-meter.ts'

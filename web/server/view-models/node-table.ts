@@ -4,7 +4,7 @@
 import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { EventOf, Lyre, Peer } from '../../../src/index.ts'
-import { isNameless } from '../../../src/node/status/peer-identity.ts'
+import { isNameless } from '../../../src/node/health/peer-identity.ts'
 import type { NodeStatus, ViewDetails, ViewNode, ViewProblem } from '../../shared/view-model.ts'
 import { deviceDetails, deviceField } from './missing-devices.ts'
 import type { Absence } from './missing-node-filter.ts'
