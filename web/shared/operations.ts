@@ -7,6 +7,19 @@ import type { PeerMap } from '../../src/libraries/maps/types.ts'
 /** The path of downloads, relative to the page. A download ticket is appended to it. */
 export const DOWNLOAD_PATH = 'lyre/download/'
 
+/** What an export has found, as sentences. */
+export interface Findings {
+  /** Its gaps and warnings. */
+  readonly notes: readonly string[]
+  /** What it has of each writer. */
+  readonly coverage: readonly string[]
+}
+
+/** The reply to `{ downloadEnd: TICKET }`. The notes of a failed download say why. */
+export interface DownloadEnd extends Findings {
+  readonly isWhole: boolean
+}
+
 /** A node that serves a service. */
 export interface ServiceNode {
   readonly uuid: string
@@ -73,6 +86,17 @@ export interface DescriptionRow extends Omit<Description, 'values'> {
   readonly nodes: readonly string[]
 }
 
+/** A key of a map, or a pattern. */
+export interface SettingKey {
+  readonly map: string
+  readonly key: string
+}
+
+export interface SettingRight extends SettingKey {
+  /** Whether a tab may write it. */
+  readonly isAllowed: boolean
+}
+
 /**
  * The data of the Operate view. The reply to `{ overview: true }` has only changed fields. A string
  * says why a list is unavailable.
@@ -84,12 +108,10 @@ export interface Overview {
   readonly feeds: readonly FeedRow[] | string
   readonly maps: readonly PeerMap[]
   readonly descriptions: readonly DescriptionRow[]
-  /** The declared keys, each once and without patterns, and whether a tab may write them. */
-  readonly settings: readonly {
-    readonly map: string
-    readonly key: string
-    readonly isAllowed: boolean
-  }[]
+  /** The declared keys, each once and without patterns. */
+  readonly settings: readonly SettingRight[]
+  /** The keys and patterns that have a secret, also those of programs that are gone. */
+  readonly secrets: readonly SettingRight[]
   /** The methods that a tab may not call, as `SERVICE.METHOD`. */
   readonly forbidden: readonly string[]
   /** By uuid: why validators of a node give no form or control, and what to do. */
@@ -138,6 +160,11 @@ export interface Invocation {
   /** The server's `clock.uptime()` after which the method must not start. Default: no limit. */
   readonly startBy?: number | undefined
 }
+
+/** The code of a call that has never left the server, because its node was not there. */
+export const UNSENT = 'unsent'
+/** The code of a call that may have been sent, and has got no answer. */
+export const UNANSWERED = 'unanswered'
 
 /** A result for a user. */
 export interface ShownValue {

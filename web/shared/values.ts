@@ -39,6 +39,8 @@ export interface ValueRow extends Format {
   readonly isNumber?: true | undefined
   /** Whether the value is `null`, and not that string. */
   readonly isNull?: true | undefined
+  /** Whether the value is a secret. Its text is then a mask, and it has no number and no line. */
+  readonly isSecret?: true | undefined
   /** What staff call the value, such as `Off` or the title of its option. */
   readonly wording?: string | undefined
   /** Missing if the present value is no number. */
@@ -103,7 +105,11 @@ export type LinePart = readonly [
   stepMs: number,
   first: number,
   numbers: readonly (number | null)[],
+  units: readonly UnitRun[],
 ]
+
+/** The numbers of a line have this unit from this step on. The second of a step is half a step. */
+export type UnitRun = readonly [step: number, unit: string]
 
 /** The value of the command `points`, which asks for the history of a row as the server has it. */
 export interface PointsQuery {

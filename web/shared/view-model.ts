@@ -18,6 +18,8 @@ export interface ViewQuery {
   readonly node?: string | undefined
   /** Only members of this group. */
   readonly group?: string | undefined
+  /** Whether the tab shows the shouts that `node` and `group` select. */
+  readonly showsShouts?: boolean | undefined
   /** Asks for the changes of the table of values. */
   readonly table?: TableCursor | undefined
   /** Asks for the history of values. */
@@ -39,6 +41,19 @@ export interface ViewDevice {
   readonly roles: readonly string[]
   /** Set if the node stands for a tab, or for a node behind a bridge, on that machine. */
   readonly via?: string
+}
+
+/** A machine in the list of devices that has no node here. */
+export interface MissingDevice extends ViewDevice {
+  /** When the server last heard one of its nodes, or else first missed it. */
+  readonly missedAt: number
+  readonly wasSeen: boolean
+}
+
+/** A node or a machine that a report of a program is about. */
+export interface AlarmSubject {
+  readonly name: string
+  readonly machine?: ViewDevice | undefined
 }
 
 /** A node in the picture. */
@@ -138,6 +153,8 @@ export interface RunResult {
     readonly peer: string
     readonly expected: string
     readonly seen: string
+    /** The records that led there, the latest first. */
+    readonly chain?: readonly { readonly at: number; readonly text: string }[]
   }
   /** The check of a scenario that failed. */
   readonly check?: {
@@ -145,6 +162,8 @@ export interface RunResult {
     readonly at: number
     /** More about the failure, such as the error that the check threw. */
     readonly seen?: string
+    /** The lines with which the terminal explains the failure. */
+    readonly cause?: readonly string[]
   }
   /** The faults of the run in words, and when each began. */
   readonly faults?: readonly { readonly at: number; readonly text: string }[]
@@ -201,15 +220,21 @@ export interface ViewModel {
    * silent or dead nodes. None in a run.
    */
   readonly crashes?: readonly ViewProblem[]
+  /** The reports with codes of their own that dead nodes had when they died. */
+  readonly lastReports?: readonly Pick<NodeStatus, 'node' | 'problems'>[]
+  /** The subjects of such reports and of current ones that are or were nodes or machines. */
+  readonly alarmSubjects?: readonly AlarmSubject[]
   /** The file updates that have failed on running nodes. Undefined for a simulated run. */
   readonly failedUpdates?: readonly FailedUpdate[]
   /**
    * The devices in the device list that have no node here, except owners and dismissed devices.
    * Send a device's id to dismiss it.
    */
-  readonly missingDevices?: readonly ViewDevice[]
+  readonly missingDevices?: readonly MissingDevice[]
   /** The names of the dead or missing nodes and devices that users have dismissed. */
   readonly dismissed?: readonly string[]
+  /** The groups whose values and offers are missing, because the server avoids their streams. */
+  readonly unheardGroups?: readonly string[]
   /** Which nodes have not answered the server yet. Undefined for a simulated run. */
   readonly answers?: Answers
   readonly nodes: readonly ViewNode[]

@@ -3,9 +3,11 @@
 import type { VNode } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Control, ControlOption, ControlValue, NumberInput } from '../../shared/controls.ts'
+import { MASK } from '../../shared/secrets.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import { Checkboxes } from '../fields/checkboxes.tsx'
 import { readNumber } from '../fields/field-texts.ts'
+import { PASSWORD } from '../fields/show-secret.tsx'
 import { formatted, label, localized, type ShownFormat } from '../text-formatting.ts'
 import { SliderTouch } from './slider-touch.ts'
 
@@ -23,6 +25,8 @@ export interface InputProps {
   /** The real state. Undefined if the node has not set the value. */
   readonly row: (Pick<ValueRow, 'text' | 'number'> & ShownFormat) | undefined
   readonly isBusy: boolean
+  /** Whether the input must not give away the state. */
+  readonly isSecret: boolean
   /** Only people change a setting, so a typed entry must not undo a change that came meanwhile. */
   readonly isSetting?: boolean
   readonly send: (...args: ControlValue[]) => void
@@ -33,18 +37,23 @@ export function Input(props: InputProps): VNode {
   switch (input.kind) {
     case 'switch':
       // A switch could show neither position for an unknown state.
-      if (props.row?.number === undefined) return <Choice {...props} options={OFF_AND_ON} />
+      if (props.isSecret || props.row?.number === undefined)
+        return <Choice {...props} options={OFF_AND_ON} />
       return <Switch {...props} />
     case 'choice':
       return <Choice {...props} options={input.options} />
     case 'checks':
       return <Checks {...props} options={input.options} />
     case 'slider':
-      return <Slider {...props} range={input} />
     case 'number':
-      return <Entry {...props} range={input} />
     case 'text':
-      return <Entry {...props} />
+      return (
+        <>
+          <Caption control={props.control} state={stateOf(props)} />
+          {input.kind === 'slider' && !props.isSecret && <Slider {...props} range={input} />}
+          <Entry {...props} range={input.kind === 'text' ? undefined : input} />
+        </>
+      )
     case 'button':
       return (
         <button type="button" onClick={({ detail }) => detail < 2 && props.send()}>
@@ -66,7 +75,8 @@ function Caption({
 }
 
 /** Null is a choice for a setting, and a missing reading for a device. */
-function stateOf({ row, isSetting }: InputProps): string {
+function stateOf({ row, isSetting, isSecret }: InputProps): string {
+  if (isSecret && row !== undefined) return MASK
   if (isSetting && row?.isNull) return 'None'
   return row === undefined || row.isNull ? 'unknown' : formatted(row.text, row).join(' ').trim()
 }
@@ -90,7 +100,9 @@ function Switch({ control, row, send }: InputProps): VNode {
 
 function Choice(props: InputProps & { readonly options: readonly ControlOption[] }): VNode {
   const { control, row, options, send } = props
-  const current = options.findIndex(({ value }) => String(value) === row?.text)
+  const current = props.isSecret
+    ? -1
+    : options.findIndex(({ value }) => String(value) === row?.text)
   const [shown, setDraft] = useDraft(current, props.isBusy)
   const titles = options.map(({ title, value }) => {
     const format = { ...control, isNumber: typeof value === 'number' }
@@ -148,7 +160,7 @@ function Checks(props: InputProps & { readonly options: readonly ControlOption[]
   }
   return (
     <>
-      <Caption control={control} state={real ? '' : 'unknown'} />
+      <Caption control={control} state={props.isSecret ? MASK : real ? '' : 'unknown'} />
       <Checkboxes options={options} chosen={shown} onChange={choose} />
     </>
   )
@@ -165,42 +177,40 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
   const end = Number((min + stepCount * step).toPrecision(14))
 
   return (
-    <>
-      <Caption control={control} state={stateOf(props)} />
-      <div class="beside">
-        <small>{localized(range.min ?? '')}</small>
-        <input
-          type="range"
-          aria-label={label(control.title)}
-          aria-valuetext={formatted(String(shown), { ...control, isNumber: true }).join(' ')}
-          min={range.min}
-          max={end}
-          step={range.step}
-          value={shown >= max ? end : shown}
-          onInput={({ currentTarget: { valueAsNumber } }) => {
-            const position = Math.min(valueAsNumber, max)
-            setDraft(position)
-            touch.input(() => send(position))
-          }}
-          onPointerDown={(event) => touch.start(event)}
-          onPointerMove={(event) => touch.move(event)}
-          onPointerUp={() => touch.accept()}
-          onPointerCancel={() => {
-            touch.cancel()
-            setDraft(undefined)
-          }}
-        />
-        <small>{localized(range.max ?? '')}</small>
-      </div>
-    </>
+    <div class="beside">
+      <small>{localized(range.min ?? '')}</small>
+      <input
+        type="range"
+        aria-label={label(control.title)}
+        aria-valuetext={formatted(String(shown), { ...control, isNumber: true }).join(' ')}
+        min={range.min}
+        max={end}
+        step={range.step}
+        value={shown >= max ? end : shown}
+        onInput={({ currentTarget: { valueAsNumber } }) => {
+          const position = Math.min(valueAsNumber, max)
+          setDraft(position)
+          touch.input(() => send(position))
+        }}
+        onPointerDown={(event) => touch.start(event)}
+        onPointerMove={(event) => touch.move(event)}
+        onPointerUp={() => touch.accept()}
+        onPointerCancel={() => {
+          touch.cancel()
+          setDraft(undefined)
+        }}
+      />
+      <small>{localized(range.max ?? '')}</small>
+    </div>
   )
 }
 
 /** A field for a string, or for a number if it has a range. `type=number` reads 21,5 as 215. */
-function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
-  const { control, range, send } = props
+function Entry(props: InputProps & { readonly range: NumberInput | undefined }): VNode {
+  const { control, range, isSecret, send } = props
   const whole = wholeTextOf(props)
   const present = range && whole ? localized(whole) : whole
+  const untouched = isSecret ? undefined : present
   const [typed, setTyped] = useState<string>()
   // What was sent stays in the field until the device has it, so that a typo can be corrected.
   const [sent, setSent] = useState<string>()
@@ -228,14 +238,16 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
     }
 
     setSent(typed)
+    if (isSecret) setTyped(undefined)
     if (range === undefined) {
-      const text = typed ?? present
+      const text = typed ?? untouched
       if (text !== undefined) send(text)
       return
     }
 
     // The steps of a hint count from its minimum. If that is no multiple, the device checks them.
-    const step = Number.isInteger((range.min ?? 0) / (range.step ?? 1)) ? range.step : undefined
+    const hasMultiples = Number.isInteger((range.min ?? 0) / (range.step ?? 1))
+    const step = hasMultiples && !range.isContinuous ? range.step : undefined
     const { value, mistake } = readNumber(
       { ...range, kind: 'number', isInteger: false, step },
       field.value,
@@ -245,28 +257,26 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
   }
 
   const { min, max } = range ?? {}
-  const Field = (present?.includes('\n') ? 'textarea' : 'input') as 'input'
+  const Field = (untouched?.includes('\n') ? 'textarea' : 'input') as 'input'
   const limits = [
     min !== undefined && `from ${localized(min)}`,
     max !== undefined && `up to ${localized(max)}`,
   ]
   return (
-    <>
-      <Caption control={control} state={stateOf(props)} />
-      <form class="beside" onSubmit={submit}>
-        <Field
-          aria-label={label(control.title)}
-          value={typed ?? present ?? ''}
-          placeholder={limits.filter(Boolean).join(' ')}
-          inputMode={(min ?? -1) >= 0 ? 'decimal' : 'text'}
-          onInput={({ currentTarget }) => {
-            currentTarget.setCustomValidity('')
-            setTyped(currentTarget.value === present ? undefined : currentTarget.value)
-          }}
-        />
-        <button type="submit">Set</button>
-      </form>
-    </>
+    <form class="beside" onSubmit={submit}>
+      <Field
+        aria-label={label(control.title)}
+        {...(isSecret && PASSWORD)}
+        value={typed ?? untouched ?? ''}
+        placeholder={limits.filter(Boolean).join(' ')}
+        inputMode={(min ?? -1) >= 0 ? 'decimal' : 'text'}
+        onInput={({ currentTarget }) => {
+          currentTarget.setCustomValidity('')
+          setTyped(currentTarget.value === untouched ? undefined : currentTarget.value)
+        }}
+      />
+      <button type="submit">Set</button>
+    </form>
   )
 }
 

@@ -3,7 +3,8 @@
 import type { CallError } from '../../../src/libraries/services/errors.ts'
 import type { CallReply, Invocation, ShownValue } from '../../shared/operations.ts'
 import type { PageState } from '../page-state.ts'
-import type { CallRequest } from './call-form.ts'
+import { whyUnanswered } from './call-failures.ts'
+import type { CallForm, CallRequest } from './call-form.ts'
 import { redrawWhenOverdue, startDeadline } from './start-deadline.ts'
 
 const ENDED_MAX = 5
@@ -14,6 +15,7 @@ const DOUBLE_TAP_MS = 700
 export interface LoggedCall {
   readonly id: number
   readonly request: CallRequest
+  readonly shownArgs: readonly string[]
   /** The name of the called node. Undefined if any node may take the call. */
   readonly nodeName: string | undefined
   /** The wall-clock time at which the call was made. */
@@ -66,7 +68,7 @@ export class CallLog {
     return JSON.stringify(request) === this.#last.json ? this.#last.doubts : []
   }
 
-  async call(request: CallRequest, nodeName: string | undefined): Promise<void> {
+  async call({ request, shownArgs, node }: CallForm): Promise<void> {
     if (this.isBusyWith(request)) return
     const id = ++this.#count
     const startBy = startDeadline(this.#pageState)
@@ -76,7 +78,8 @@ export class CallLog {
     const call: LoggedCall = {
       id,
       request,
-      nodeName,
+      shownArgs,
+      nodeName: node?.name,
       at: Date.now(),
       startBy,
       state: 'waiting',
@@ -96,7 +99,7 @@ export class CallLog {
         this.calls = this.calls.filter((each) => each !== call)
       } else await this.#follow(call, reply)
     } catch (error) {
-      if (isOpen(call)) Object.assign(call, failureOf(error as Error))
+      if (isOpen(call)) Object.assign(call, failureOf(error as Error, call))
     }
     stopTimer()
     this.#update()
@@ -130,8 +133,10 @@ export class CallLog {
 }
 
 /** Reads names and not classes, because the errors come from another script. */
-function failureOf(error: Error): Pick<LoggedCall, 'state' | 'error'> {
+function failureOf(error: Error, { nodeName }: LoggedCall): Pick<LoggedCall, 'state' | 'error'> {
   if (error.name === 'NetworkError') return { state: 'lost' }
+  const absence = whyUnanswered(error, nodeName ?? 'The node')
+  if (absence !== undefined) return { state: 'failed', error: absence }
   if (error.name !== 'CallError') return { state: 'failed', error: error.message }
   const { code, reason } = error as CallError
   return { state: 'failed', error: code === 'failed' ? reason : `${reason} (${code})` }

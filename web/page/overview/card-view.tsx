@@ -93,10 +93,10 @@ function Heading({
   return (
     <div class="heading">
       <h3 title={machine ? `This machine has ${rolesOf(machine.roles)}` : label(name, 255)}>
-        {machine ? (
+        {machine || !node ? (
           title
         ) : (
-          <button type="button" class="link" onClick={() => pageState.choose(node?.id)}>
+          <button type="button" class="link" onClick={() => pageState.choose(node.id)}>
             {title}
           </button>
         )}
@@ -165,7 +165,7 @@ function Chips({ pageState, viewModel, card: { programs } }: CardProps): VNode |
           <li key={`${name} ${node.name}`}>
             <button
               type="button"
-              disabled={!viewModel.canAct}
+              disabled={!viewModel.canAct || !pageState.isConnected || node.condition !== 'here'}
               onClick={() => operatorOf(pageState).prepareCall(service, target, method)}
             >
               <Icon name="play" />

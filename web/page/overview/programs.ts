@@ -2,9 +2,10 @@
 
 import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
 import type { Control } from '../../shared/controls.ts'
+import { queuesOf, workServiceOf } from '../../shared/jobs.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { ValueRow } from '../../shared/values.ts'
-import type { NodeStatus, ViewDevice, ViewModel, ViewNode } from '../../shared/view-model.ts'
+import type { NodeStatus, ViewModel, ViewNode } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
 import { rowsOf } from '../operations/operations-state.ts'
 import { compareRows } from '../values/table.ts'
@@ -30,11 +31,6 @@ export interface Program {
   readonly advice: readonly string[]
   /** The methods without a control. A service that lists none has one entry without `method`. */
   readonly methods: { readonly service: string; readonly method?: string }[]
-}
-
-/** Tabs and the proxies of a bridge have the key of a machine, but are not its programs. */
-export function machineOf({ device }: ViewNode): ViewDevice | undefined {
-  return device?.via === undefined ? device : undefined
 }
 
 /** Whether a node is here, and has nothing to show or to operate. */
@@ -92,9 +88,11 @@ function addWork(programs: readonly Program[], overview: Overview | undefined): 
   const add = (program: Program | undefined, text: string, isLeading = false): unknown =>
     program?.duties.push({ text, isLeading })
 
-  for (const { name: service, nodes } of rowsOf(overview?.services)) {
-    // The History view reads an archive.
-    if (service.startsWith(ARCHIVE_SERVICE)) continue
+  const services = rowsOf(overview?.services)
+  const ofWorkers = queuesOf(services).map(({ name }) => workServiceOf(name))
+  for (const { name: service, nodes } of services) {
+    // The History view reads an archive, and only workers take jobs.
+    if (service.startsWith(ARCHIVE_SERVICE) || ofWorkers.includes(service)) continue
     for (const { uuid, methods } of nodes) {
       const program = byId.get(uuid)
       const listed = methods

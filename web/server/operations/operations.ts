@@ -13,6 +13,7 @@ import {
   TRUE,
 } from '../../../src/json-lines/command-schemas.ts'
 import type { ExportQuery, HistoryQuery } from '../../shared/feeds.ts'
+import type { FailedJobsQuery } from '../../shared/jobs.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {
@@ -26,6 +27,7 @@ import type { NodeDescriptions } from '../node-descriptions.ts'
 import { ReplyDiff } from '../reply-diff.ts'
 import { POINTS_QUERY } from '../view-models/view-query.ts'
 import type { Downloads } from './downloads.ts'
+import { listFailedJobs } from './failed-jobs.ts'
 import { FeedExports } from './feed-exports.ts'
 import { FeedTails } from './feed-tails.ts'
 import { OfferedFiles } from './offered-files.ts'
@@ -70,6 +72,14 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
       }),
     },
   },
+  failedJobs: {
+    needed: {
+      failedJobs: objectOf({
+        needed: { id: COUNT, service: NAME, node: NAME },
+        optional: { after: COUNT, startBy: TIME },
+      }),
+    },
+  },
   nextOf: { needed: { nextOf: COUNT } },
   cancelCall: { needed: { cancelCall: COUNT } },
   download: { needed: { download: OFFER }, optional: { file: TEXT, timeZone: TEXT } },
@@ -79,7 +89,7 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
     },
   },
   feedHistory: { needed: { feedHistory: objectOf({ needed: { ...RANGE, every: NAME } }) } },
-  exportNotes: { needed: { exportNotes: NAME } },
+  downloadEnd: { needed: { downloadEnd: NAME } },
   dismiss: { needed: { dismiss: TEXT } },
   restoreDismissed: { needed: { restoreDismissed: TRUE } },
   readValue: { needed: { readValue: TEXT, expires: TEXT } },
@@ -149,8 +159,8 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return tails.get(value as string)
         case 'feedExport':
           return feedExports.begin(value as ExportQuery)
-        case 'exportNotes':
-          return feedExports.outcomeOf(value as string)
+        case 'downloadEnd':
+          return downloads.endOf(value as string)
         case 'feedHistory':
           return feedExports.historyOf(value as HistoryQuery)
         case 'mapCheck':
@@ -162,6 +172,8 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return maps.run({ type, fields })
         case 'invoke':
           return calls.invoke(value as Invocation)
+        case 'failedJobs':
+          return listFailedJobs(calls, value as FailedJobsQuery)
         case 'nextOf':
           return calls.next(value as number)
         case 'cancelCall':

@@ -5,6 +5,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import { readableContent } from '../../../protocol/services/exact-shouts.ts'
 import {
+  type EventOf,
   type ExitCause,
   type Lyre,
   type LyreEvent,
@@ -18,6 +19,8 @@ import { type Server, servers, watchServers } from '../../../src/libraries/servi
 import { Rights } from '../../../src/node/devices/rights.ts'
 import { listen } from '../../../src/node/events/library-listeners.ts'
 import { listenToOwnValues } from '../../../src/node/values/own-value-listeners.ts'
+import { isObserver } from '../../../src/visitors/visitor-headers.ts'
+import { MASK } from '../../shared/secrets.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {
   BARS,
@@ -31,11 +34,14 @@ import {
   type ViewProblem,
   type ViewQuery,
 } from '../../shared/view-model.ts'
+import { NodeDescriptions } from '../node-descriptions.ts'
 import { servicesOf } from '../operations/overview.ts'
 import { SyncMonitor } from '../sync-monitor.ts'
 import { readableArchives } from '../tab-rights.ts'
+import { AlarmSubjects } from './alarm-subjects.ts'
 import { CardControls } from './card-controls.ts'
 import { Elections } from './elections.ts'
+import { GroupFollower } from './group-follower.ts'
 import { deviceDetails, MissingDevices } from './missing-devices.ts'
 import { MissingNodeFilter } from './missing-node-filter.ts'
 import { groupsShown, NodeTable } from './node-table.ts'
@@ -94,7 +100,7 @@ export class LiveView {
   readonly #unlistens: readonly (() => void)[]
   readonly #changes: ViewEvent[] = []
   readonly #messages: ViewEvent[] = []
-  readonly #values: ViewEvent[] = []
+  #values: (ViewEvent & { readonly key?: string })[] = []
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
   readonly #table = new ValueTable(() => this.#nodeTable.evictDeadRows())
   readonly #nodeTable: NodeTable
@@ -104,6 +110,10 @@ export class LiveView {
   readonly #elections: Elections
   readonly #statuses: Statuses
   readonly #controls: CardControls
+  readonly #descriptions: NodeDescriptions
+  /** Undefined if the user or the program chooses the groups. */
+  readonly #groups: GroupFollower | undefined
+  readonly #alarmSubjects = new AlarmSubjects()
   readonly #missingNodeFilter = new MissingNodeFilter()
   readonly #updates = new UpdateLog((update) => this.#add(update))
   readonly #withdrawSubscription: () => void
@@ -126,6 +136,8 @@ export class LiveView {
     this.#gaps = new Gaps(lyre, this.#table)
     this.#statuses = new Statuses(lyre)
     this.#controls = new CardControls(lyre, this.#table)
+    this.#descriptions = new NodeDescriptions(lyre, (uuid) => this.#describe(uuid))
+    this.#groups = isObserver(lyre) ? new GroupFollower(lyre) : undefined
     this.#elections = new Elections(lyre, (update) => this.#add(update))
 
     const noteServers = (): void => {
@@ -141,6 +153,7 @@ export class LiveView {
     for (const own of lyre.ownValues()) this.#takeOwnValue(own)
     for (const peer of lyre.peers()) this.#nodeTable.handleEnter(peer, now)
     for (const value of knownValues(lyre)) this.#takeValue(value)
+    for (const { uuid } of lyre.peers()) this.#describe(uuid)
     noteServers()
 
     this.#syncMonitor = new SyncMonitor(lyre)
@@ -152,8 +165,9 @@ export class LiveView {
     this.#syncMonitor.close()
     this.#elections.close()
     this.#statuses.close()
-    this.#controls.close()
+    this.#descriptions.close()
     this.#missingDevices.close()
+    this.#groups?.close()
     this.#unwatchServers()
     this.#withdrawSubscription()
     for (const unlisten of this.#unlistens) unlisten()
@@ -185,6 +199,8 @@ export class LiveView {
     const { uuid, clock } = this.#lyre
     const now = Math.ceil(clock.uptime())
     this.#gaps.noticeSleep(now)
+    this.#groups?.handleQuery(query)
+    this.#describe(uuid)
 
     const nodes = this.#nodeTable.nodes(now)
     const peers = nodes.filter(({ kind, condition }) => kind !== 'host' && condition !== 'gone')
@@ -196,6 +212,8 @@ export class LiveView {
 
     const { statuses, crashes } = this.#statuses.get(now)
     const reports = this.#missingNodeFilter.select(crashes, this.#nodeTable.absences())
+    const lastReports = this.#nodeTable.lastReports()
+    const problems = [...statuses, ...lastReports].flatMap(({ problems }) => problems)
     const answers = this.#syncMonitor.renew()
     const services = listsOf(this.#lyre).peek(() => servicesOf(this.#lyre))
 
@@ -209,10 +227,13 @@ export class LiveView {
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
       archives: readableArchives(this.#lyre, services),
       statuses,
+      lastReports,
+      alarmSubjects: this.#alarmSubjects.select(problems, this.#missingDevices.listed(), crashes),
       crashes: reports.open,
       dismissed: this.#dismissedNames(reports.dismissed),
       failedUpdates: this.#updates.failures(),
       missingDevices: answers.isEarly ? [] : this.#missingDevices.missing(),
+      unheardGroups: this.#groups?.unheard() ?? [],
       answers,
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
@@ -250,8 +271,19 @@ export class LiveView {
 
   #detailsOf(id: string): ViewDetails | null {
     const last = this.#nodeTable.detailsOf(id)
-    if (last === undefined) return detailsOf(this.#lyre, id)
+    if (last === undefined) return detailsOf(this.#lyre, id, this.#table)
     return { 'Last values': this.#table.rowsOf(id).map(({ key, text }) => [key, text]), ...last }
+  }
+
+  /** Gives the table the titles, units and secrets of a node's values. */
+  #describe(uuid: string): void {
+    const description = this.#descriptions.get(uuid)
+    if (!description?.values.length) return
+    this.#table.describe(uuid, description)
+    // A value can arrive before its description.
+    this.#values = this.#values.filter(
+      ({ node, key = '' }) => node !== uuid || !this.#table.hasSecret(uuid, key),
+    )
   }
 
   #handle(event: WatchedEvent): void {
@@ -267,20 +299,32 @@ export class LiveView {
       this.#gaps.handleEvasive(event.peer.uuid, now)
       this.#nodeTable.handleQuiet(event.peer.uuid, now - this.#lyre.timeouts.evasiveTimeoutMs)
     }
-    if (event.type === 'exit') {
-      this.#nodeTable.handleExit(event.peer, event.cause, now)
-      if (isLockedOut(event.peer, this.#lyre)) this.#nodeTable.forget(event.peer.uuid)
-    }
+    if (event.type === 'exit') this.#handleExit(event, now)
 
     const isShown =
       event.type === 'value'
-        ? this.#takeValue(event) && !isDeepStrictEqual(event.value, event.previous)
+        ? this.#takeValue(event) && this.#isListed(event)
         : !('group' in event && isInternal(event.group))
     if (!isShown) return
 
     const update = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
-    if (event.type === 'value') this.#add(update, this.#values)
+    if (event.type === 'value') this.#add({ ...update, key: event.key }, this.#values)
     else this.#add(update, update.kind === 'message' ? this.#messages : this.#changes)
+  }
+
+  #handleExit(event: EventOf<'exit'>, now: number): void {
+    const { peer } = event
+    const heardAt = this.#nodeTable.handleExit(event, this.#statuses.handleExit(peer.uuid), now)
+    this.#missingDevices.handleExit(peer.device, heardAt)
+    this.#alarmSubjects.handleExit(peer)
+    if (isLockedOut(peer, this.#lyre)) this.#nodeTable.forget(peer.uuid)
+  }
+
+  /** Whether the list of events shows the change of a reading. */
+  #isListed({ peer, key, value, previous, group }: ValueEvent): boolean {
+    // The values of a group vanish when the server leaves it, although no node has deleted them.
+    if (this.#groups?.hasLeft(group)) return false
+    return !isDeepStrictEqual(value, previous) && !this.#table.hasSecret(peer.uuid, key)
   }
 
   /**
@@ -322,7 +366,7 @@ export class LiveView {
     for (const own of this.#lyre.ownValues()) this.#handleLibraryValue(own)
   }
 
-  #add(update: NewViewEvent, events: ViewEvent[] = this.#changes): void {
+  #add<Update extends NewViewEvent>(update: Update, events: ViewEvent[] = this.#changes): void {
     const at = Math.floor(this.#lyre.clock.uptime())
     const event = { id: ++this.#count, at, ...update }
     if (events.push(event) > KEPT_MAX) events.shift()
@@ -406,7 +450,7 @@ function knownServers(lyre: Lyre): Server[] {
   return listsOf(lyre).peek(() => servers(lyre))
 }
 
-function detailsOf(lyre: Lyre, uuid: string): ViewDetails | null {
+function detailsOf(lyre: Lyre, uuid: string, table: ValueTable): ViewDetails | null {
   const peer = lyre.diagnostics().peers.find((each) => each.uuid === uuid)
   const isHost = uuid === lyre.uuid
   const node = isHost ? lyre : lyre.peer(uuid)
@@ -422,7 +466,10 @@ function detailsOf(lyre: Lyre, uuid: string): ViewDetails | null {
   return {
     Values: values
       .filter(({ key }) => isReading(key))
-      .map(({ key, value }) => [key, show(value, VALUE_LENGTH_MAX)]),
+      .map(({ key, value }) => [
+        key,
+        table.hasSecret(uuid, key) ? MASK : show(value, VALUE_LENGTH_MAX),
+      ]),
     ...deviceDetails(node.device),
     Services: (services ?? []).map((name) => [name, '']),
     Groups: groupsShown('groups' in node ? node.groups : node.ownGroups()).map((name) => [

@@ -2,6 +2,7 @@
 
 import type { Description } from '../../../protocol/descriptions/descriptions.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
+import { MASK } from '../../shared/secrets.ts'
 import {
   type Format,
   type LinePart,
@@ -60,6 +61,8 @@ interface Entry extends Series {
    * again since.
    */
   isInherited: boolean
+  /** Whether the node's previous run had declared it a secret. */
+  wasSecret: boolean
 }
 
 interface Owner {
@@ -154,7 +157,7 @@ export class ValueTable {
       if (isFailure && id !== 0 && points.length > 0)
         readings.set(path, { ...whole, hintPath: reading.hintPath })
       else {
-        this.#addPoint(entry, now, Number.NaN)
+        this.#history.hold(entry, pointTimeOf(entry, now), Number.NaN)
         this.#hide(entry, this.#deleted)
       }
     }
@@ -187,8 +190,17 @@ export class ValueTable {
     for (const entry of this.#entriesOf(node)) {
       if (entry.id === 0) continue
       fillUnit(entry, unitOf(entry))
+      // The latest value may have arrived before the validator that it was set with.
+      if (entry.latest?.unit === '') this.#history.setUnit(entry, entry.datedAt, unitOf(entry))
+      entry.revision++
       this.#show(entry)
     }
+  }
+
+  /** Whether a value of a node has a secret. */
+  hasSecret(node: string, key: string): boolean {
+    const { fields, entries } = this.#owners.get(node) ?? {}
+    return fields?.isSecret(key, '') ?? [...(entries?.get(key)?.values() ?? [])].some(isSecret)
   }
 
   declarationsOf(node: string): Declarations {
@@ -234,6 +246,7 @@ export class ValueTable {
     const owner = this.#ownerOf(node)
     for (const entry of entries) {
       entry.isInherited = entry.id !== 0
+      entry.wasSecret = isSecret(entry)
       entry.fixedAt = entry.points.at(-2) ?? entry.fixedAt
       entry.latest = undefined
       this.#hide(entry)
@@ -304,25 +317,30 @@ export class ValueTable {
     const parts: LinePart[] = []
     let count = 0
     for (const [id, stepMs, wanted, until = Number.POSITIVE_INFINITY] of queries) {
-      const entry = this.#rows.get(id)
+      const entry = this.#plotted(id)
       if (entry === undefined || count > REPLY_NUMBERS_MAX) continue
       const last = Math.min(until, Math.floor(now / stepMs))
       const first = Math.max(wanted, last - STEPS_MAX)
-      const numbers = sample(entry, { stepMs, first, last })
+      const { numbers, runs } = sample(entry, { stepMs, first, last })
       count += numbers.length
-      parts.push([id, stepMs, first, numbers])
+      parts.push([id, stepMs, first, numbers, runs])
     }
     return parts
   }
 
   points(query: PointsQuery): Point[] {
-    return pointsIn(this.#rows.get(query.row) ?? { points: [] }, query)
+    return pointsIn(this.#plotted(query.row) ?? { points: [] }, query)
+  }
+
+  #plotted(id: number): Entry | undefined {
+    const entry = this.#rows.get(id)
+    return entry && !isSecret(entry) ? entry : undefined
   }
 
   #addValue(entry: Entry, at: number, now: number): void {
     const { latest, datedAt, reading } = entry
     if (latest && losesHint(latest, now)) this.#history.setUnit(entry, datedAt, latest.unit)
-    this.#addPoint(entry, at, reading.number ?? Number.NaN)
+    this.#history.add(entry, pointTimeOf(entry, at), reading.number ?? Number.NaN, unitOf(entry))
     entry.datedAt = Math.max(datedAt, at)
     entry.latest = { at: now, unit: unitOf(entry) }
   }
@@ -331,18 +349,10 @@ export class ValueTable {
   #amend(entry: Entry, at: number, number: number): void {
     const lastAt = entry.points.at(-2)
     const { length } = entry.points
-    this.#addPoint(entry, at, number)
+    this.#history.hold(entry, pointTimeOf(entry, at), number, unitOf(entry))
     if (entry.id === 0 || (entry.points.at(-2) === lastAt && entry.points.length === length)) return
     entry.revision++
     this.#show(entry)
-  }
-
-  /**
-   * Adds a point, but never before the latest value, so that values stay in the order in which they
-   * were set, whatever their ages.
-   */
-  #addPoint(entry: Entry, at: number, number: number): void {
-    this.#history.add(entry, Math.max(entry.datedAt, Math.round(at)), number, unitOf(entry))
   }
 
   /**
@@ -379,6 +389,7 @@ export class ValueTable {
         if (entry.id === 0 || key + entry.reading.hintPath !== name) continue
         const unit = unitOf(entry)
         fillUnit(entry, unit)
+        if (unit !== formerUnit) entry.revision++
         if (unit !== formerUnit && entry.latest && takesHint(entry.latest, now))
           this.#history.setUnit(entry, entry.datedAt, unit)
         this.#show(entry)
@@ -453,6 +464,7 @@ function blankLine(now: number): Omit<Entry, 'owner' | 'key' | 'path' | 'reading
     id: 0,
     version: 0,
     isInherited: false,
+    wasSecret: false,
   }
 }
 
@@ -461,6 +473,14 @@ function adopt(entry: Entry): Entry {
   const { owner, key, path } = entry
   owner.entries.set(key, (owner.entries.get(key) ?? new Map<string, Entry>()).set(path, entry))
   return entry
+}
+
+/**
+ * The time of a new point. It is never before the latest value, so that values stay in the order in
+ * which they were set, whatever their ages.
+ */
+function pointTimeOf({ datedAt }: Entry, at: number): number {
+  return Math.max(datedAt, Math.round(at))
 }
 
 function formatFor({ owner, key, reading }: Entry): Format & Pick<ValueRow, 'title'> {
@@ -476,26 +496,37 @@ function unitOf(entry: Entry): string {
   return formatFor(entry).unit ?? ''
 }
 
+/** A secret stays one over a restart, until the new run has described its values. */
+function isSecret({ owner, key, reading, wasSecret }: Entry): boolean {
+  return owner.fields?.isSecret(key, reading.hintPath) ?? wasSecret
+}
+
 function rowOf(entry: Entry): ValueRow {
   const { id, owner, key, path, reading, setAt, points, revision } = entry
+  const place = owner.fields?.placeOf(key, reading.hintPath)
+  const common = {
+    id,
+    node: owner.node,
+    key: key + path,
+    keyLength: key.length,
+    ...(place !== undefined && { place }),
+    ...formatFor(entry),
+    setAt,
+  }
+  if (isSecret(entry)) return { ...common, text: MASK, isSecret: true }
+
   const { text, number } = reading
   const line = points.length > 0 || number !== undefined ? revision : undefined
-  const names = { node: owner.node, key: key + path, keyLength: key.length }
   const field = owner.fields?.get(key, reading.hintPath)
   const wording = wordingOf(field, text)
-  const place = owner.fields?.placeOf(key, reading.hintPath)
   return {
-    id,
-    ...names,
+    ...common,
     text,
     ...(wording && { wording }),
     ...(reading.isNumber && { isNumber: true }),
     ...(reading.isNull && { isNull: true }),
-    ...(place !== undefined && { place }),
     ...(field?.kind === 'number' && field.step && { step: field.step }),
     number,
     line,
-    ...formatFor(entry),
-    setAt,
   }
 }
