@@ -13,6 +13,7 @@ import { EventStream } from '../../src/node/events/event-stream.ts'
 import { LateReaders } from '../../src/node/events/late-readers.ts'
 import { ListQueries } from '../../src/node/lists/list-queries.ts'
 import { Lyre } from '../../src/node/lyre.ts'
+import { Lifecycle } from '../../src/node/run/lifecycle.ts'
 import { Membership } from '../../src/node/security/membership.ts'
 import { ValueDelivery } from '../../src/node/stopping/value-delivery.ts'
 import { Mesh } from '../../src/node/transport/mesh.ts'
@@ -546,7 +547,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'lets no loop finish after a signal',
     breaks: ['I28'],
     workload: 'obvious',
-    make: () => wrap(EventStream.prototype, 'waitingMessages', () => []),
+    make: () => wrap(Lifecycle.prototype, 'noteSignal', () => {}),
   },
   {
     name: 'tells late listeners nothing of the present state',

@@ -79,7 +79,7 @@ export class ObviousProgram {
   prepareEnd(): void {
     if (this.#habits.end === 'stop') return
     const stream = this.#stream
-    this.#askGoal = stream && stream.askCount + stream.length
+    this.#askGoal = stream && stream.askCount + stream.waitingMessages().length
     SIGNAL_STEPS.noteSignal(this.#lyre)
     this.#around.ledger.values.excuse(this.#account.simulated)
     void this.#lyre
