@@ -174,7 +174,7 @@ export class Callee {
 
   /** Whether calls wait for next(). */
   get isReady(): boolean {
-    return this.#arrived.length > 0
+    return this.#arrived.length > 0 || this.#heldResults.isReady
   }
 
   /** @param single the methods that take one call at a time. */
@@ -319,7 +319,7 @@ export class Callee {
    * a cancellation may be behind its call.
    */
   next(now = 0): IncomingCall | undefined {
-    for (let call = this.#arrived.shift(); call !== undefined; call = this.#arrived.shift()) {
+    for (let call = this.#nextInLine(); call !== undefined; call = this.#nextInLine()) {
       const single = this.#services.get(call.service)
       if (call.isAborted || now > call.expiresAt) {
         // A caller that limits only the start still waits, and gives up on a late probe.
@@ -333,6 +333,15 @@ export class Callee {
       }
     }
     return undefined
+  }
+
+  #nextInLine(): IncomingCall | undefined {
+    const resumed = this.#heldResults.resume()
+    if (resumed !== undefined) return resumed
+    for (;;) {
+      const call = this.#arrived.shift()
+      if (call === undefined || call.isAborted || !this.#heldResults.delay(call)) return call
+    }
   }
 
   /** Answers that a call returns a stream. */
@@ -382,9 +391,9 @@ export class Callee {
   holdResult(call: IncomingCall, outcome: Outcome): Outcome {
     const isHeld = call.hasHeldResult || call.heldAnswer !== undefined
     if (outcome.type !== 'result' || isHeld || call.isRemoved) return outcome
-    const isCopied = this.#heldResults.hold(call, encodeCallValue(outcome.value))
+    this.#heldResults.hold(call, encodeCallValue(outcome.value))
     call.hasHeldResult = true
-    return isCopied ? { type: 'result', value: undefined } : outcome
+    return { type: 'result', value: undefined }
   }
 
   /** Whether a held answer is small enough to overtake others (calls.md 9.3). */
@@ -397,8 +406,7 @@ export class Callee {
     const message = messageOf(outcome, call, this.#running - 1)
     if (outcome.type !== 'result' || !call.hasHeldResult)
       return withCopiedBytes(encodeCallMessage(message))
-    const held = this.#heldResults.get(call, () => encodeCallValue(outcome.value))
-    return encodeCallMessage(message, held)
+    return encodeCallMessage(message, this.#heldResults.get(call))
   }
 
   /**

@@ -124,17 +124,34 @@ t.test('a callee that stops ends its streams on both sides (calls.md 8.3)', asyn
   t.ok(stream.isAborted && outgoing.aborted)
 })
 
-t.test('a waiting result is copied, or else fails if it changes (calls.md 3.14)', async (t) => {
+t.test('each waiting result is copied, also beyond the limit (calls.md 3.14)', async (t) => {
   const { callee, down, call, deliver } = connect({ memoryBytesMax: 4 })
+  const frame = new Uint8Array(1)
+  const numbers = [7, 7, 8]
+  for (const _ of numbers) call('photo', 0)
+  const running = [...deliver(1), ...deliver(1)]
+  const held = running.map((one, index) =>
+    callee.holdResult(one, { type: 'result', value: frame.fill(numbers[index]) }),
+  )
+  frame.fill(0)
+  for (const [index, one] of running.entries()) callee.finish(one, held[index], 2)
+  t.same(
+    down.map(({ value }) => value[0]),
+    numbers,
+  )
+})
+
+t.test('beyond the limit, only the calls of that method wait (calls.md 3.15)', async (t) => {
+  const { callee, call, deliver } = connect({ memoryBytesMax: 4 })
   call('photo', 0)
-  call('photo', 0)
-  const [copied, kept] = deliver(1)
-  const outcome = { type: 'result', value: Uint8Array.of(7) } as const
-  const held = [copied, kept].map((one) => callee.holdResult(one, outcome))
-  outcome.value.fill(0)
-  callee.finish(copied, held[0], 2)
-  t.same(down[0].value, Uint8Array.of(7))
-  t.throws(() => callee.finish(kept, held[1], 2), /return a copy/)
+  const [first] = deliver(1)
+  const held = callee.holdResult(first, { type: 'result', value: new Uint8Array(9) })
+  for (const method of ['photo', 'lock', 'photo']) call(method, 0)
+  t.match(deliver(2), wholeList([{ method: 'lock' }]))
+
+  callee.finish(first, held, 3)
+  t.ok(callee.isReady)
+  t.match(deliver(3), wholeList([{ id: 2 }, { id: 4 }]))
 })
 
 t.test('calls after an idle day start in order once confirmed (calls.md 7.3)', async (t) => {
