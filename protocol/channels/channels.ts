@@ -33,6 +33,8 @@ export const EXIT_GROUP = '~lyre/lyre/exit\n'
  * (links.md 8). No node joins it either.
  */
 export const BEHIND_GROUP = '~lyre/lyre/behind\n'
+/** A SHOUT to this group says that the program of its sender waits (links.md 8.4). */
+export const WAITING_GROUP = '~lyre/lyre/waiting\n'
 /**
  * A SHOUT to this group says how many messages its sender has read before its GOODBYE
  * (harmony.md 6.13). No node joins it either.
@@ -42,6 +44,8 @@ export const READ_GROUP = '~lyre/lyre/read\n'
 export const STARTING_GROUP = '~lyre/lyre/starting'
 /** A node is in this group from its event `stop` to its goodbye (harmony.md 6). */
 export const STOPPING_GROUP = '~lyre/lyre/stopping'
+/** A node is in this group if peers reach it through a forwarded port (harmony.md 5.20). */
+export const FORWARDED_GROUP = '~lyre/lyre/forwarded'
 
 /**
  * What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself.

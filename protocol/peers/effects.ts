@@ -156,8 +156,8 @@ export type Effect =
       readonly connection: ConnectionId
       readonly command: HeartbeatListRequest | HeartbeatList
     }
-  /** The program of a peer is no longer behind, so congested() may have become false. */
-  | { readonly type: 'caught-up' }
+  /** A peer has said whether its program is behind, so congested() may have changed. */
+  | { readonly type: 'backlog-report' }
   | PeerEvent
   | ({ readonly type: 'seed' } & SeedOutcome)
   | { readonly type: 'trace'; readonly trace: Trace }

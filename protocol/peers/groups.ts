@@ -89,7 +89,7 @@ export class Groups {
     if (peer.groups.has(group)) return 'known'
     if (peer.groups.size >= this.#limits.peerGroupsMax) return 'too-many'
     peer.join(group)
-    this.#add(peer, group)
+    if (!isLeaving(peer, group)) this.#add(peer, group)
     // It keeps its groups until its exit, but gets no more shouts (harmony.md 6.12).
     if (group === STOPPING_GROUP)
       for (const one of publicGroups(peer.groups)) this.#remove(peer, one)
@@ -98,7 +98,7 @@ export class Groups {
 
   /** @returns false if the peer was not in the group. */
   handleLeave(peer: PeerRecord, group: string): boolean {
-    if (peer.groups.has(STOPPING_GROUP) && channelOfGroup(group) === undefined) return false
+    if (isLeaving(peer, group)) return false
     if (!peer.leave(group)) return false
     this.#remove(peer, group)
     return true
@@ -151,4 +151,9 @@ export class Groups {
 
 function next(status: number): number {
   return (status + 1) & 0xff
+}
+
+/** Whether a peer stops, and this is a group of its program. Its notice may overtake a JOIN. */
+function isLeaving(peer: PeerRecord, group: string): boolean {
+  return peer.groups.has(STOPPING_GROUP) && channelOfGroup(group) === undefined
 }

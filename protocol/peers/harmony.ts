@@ -35,6 +35,7 @@ import {
 import type { MessageCounts, Withdrawal } from './peer/queued-message.ts'
 import { PeerMachineState } from './peer-machine-state.ts'
 import {
+  isAnswering,
   mustProgramWait,
   mustWait,
   mustWaitForAnyMember,
@@ -68,7 +69,6 @@ import {
   estimateLink,
   requestZreConfirmation,
   sendAllLatest,
-  sendBehind,
   sendGoodbye,
   sendGroupChange,
   sendLatest,
@@ -81,6 +81,7 @@ import { discardMessages, forget } from './rules/peer-cleanup.ts'
 import { handleAnswer, startProbe } from './rules/probe-rules.ts'
 import { pingSuspects } from './rules/quiet-peer-pings.ts'
 import { notesFor } from './rules/session-notes.ts'
+import { SlowPrograms } from './slow-programs.ts'
 import {
   MemberSync,
   type SyncContacts,
@@ -119,6 +120,7 @@ export interface RunningSync {
 export class Harmony {
   readonly #state: PeerMachineState
   #lastDeliveries: LastDeliveries | undefined
+  #slowPrograms: SlowPrograms | undefined
 
   constructor(options: HarmonyOptions) {
     this.#state = new PeerMachineState(options)
@@ -540,21 +542,6 @@ export class Harmony {
     return count
   }
 
-  /** A message of this peer has arrived while the program is behind (links.md 8.1). */
-  reportBehind(sender: Uuid, now: number): void {
-    const state = this.#begin(now)
-    const peer = state.peers.get(sender)
-    if (peer?.present && state.slowReceivers.handleBehind(peer)) sendBehind(state, peer, true)
-    this.#applyExitsAndEntries()
-  }
-
-  /** The program is no longer behind. */
-  reportCaughtUp(now: number): void {
-    const state = this.#begin(now)
-    for (const peer of state.slowReceivers.handleCaughtUp()) sendBehind(state, peer, false)
-    this.#applyExitsAndEntries()
-  }
-
   /**
    * Starts a Sync, which waits until this node has met all nodes and they have answered its
    * messages (members.md).
@@ -773,6 +760,19 @@ export class Harmony {
       .map((peer) => peer.view())
   }
 
+  /** Whether each recipient of such a message has a congested queue, but still confirms. */
+  areAllBusy(uuid: Uuid | undefined, group: string | undefined, now: number): boolean {
+    const state = this.#state
+    const at = state.clock.peek(now, state.sweepAt)
+    const receivers = uuid === undefined ? [...this.#members(group)] : [state.peers.get(uuid)]
+    return receivers.every(
+      (peer) =>
+        peer === undefined ||
+        peer.isObserver ||
+        (peer.mailbox.congested && isAnswering(state, peer, at)),
+    )
+  }
+
   /**
    * When the next member of a group counts as paused, which changes congested() without any input.
    */
@@ -890,6 +890,16 @@ export class Harmony {
   get lastDeliveries(): LastDeliveries {
     this.#lastDeliveries ??= new LastDeliveries(this.#state)
     return this.#lastDeliveries
+  }
+
+  /** For programs that are behind with their messages: ours, and those of peers. */
+  get slowPrograms(): SlowPrograms {
+    this.#slowPrograms ??= new SlowPrograms(this.#state, (now, act) => {
+      this.#begin(now)
+      act()
+      this.#applyExitsAndEntries()
+    })
+    return this.#slowPrograms
   }
 
   /**

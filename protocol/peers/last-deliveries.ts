@@ -146,11 +146,11 @@ export class LastDeliveries {
   /**
    * Follows data that needs only one holder to outlive this node (harmony.md 6.14).
    * @param goalOf the position that a peer has to confirm. Undefined while the data has yet to be
-   *   queued for it.
+   *   queued for it, and `none` if it will not get it.
    */
   watchFirst(
     uuids: readonly Uuid[],
-    goalOf: (uuid: Uuid) => number | undefined,
+    goalOf: (uuid: Uuid) => number | 'none' | undefined,
   ): FirstConfirmation {
     const state = this.#state
     const peers = uuids
@@ -163,13 +163,14 @@ export class LastDeliveries {
     const follow = (): void => {
       for (const [peer, epoch] of open) {
         const goal = goals.get(peer) ?? goalOf(peer.uuid)
-        const isConfirmed = goal !== undefined && goal <= peer.mailbox.confirmedContentCount
+        const isConfirmed = typeof goal === 'number' && goal <= peer.mailbox.confirmedContentCount
         const isHere = peer.epoch === epoch && this.recipientNameOf(peer.uuid) !== undefined
         const isLeaving = peer.groups.has(STOPPING_GROUP) || peer.hasSaidGoodbye
+
         isExcused ||= isConfirmed || isLeaving
 
         if (isConfirmed && !isLeaving) open.clear()
-        else if (!isHere || isLeaving) open.delete(peer)
+        else if (!isHere || isLeaving || goal === 'none') open.delete(peer)
         else if (goal !== undefined && !goals.has(peer)) {
           goals.set(peer, goal)
           requestZreConfirmation(state, peer)

@@ -6,24 +6,22 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
+import type { Receivers } from '../../protocol/peers/slow-programs.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import type { Clock } from '../host/host.ts'
 import { BurstError } from './burst-error.ts'
+import type { Circles, DrainWait } from './events/circles.ts'
 import type { Reunion } from './reunion.ts'
-
-/** The peers that a program waits for. */
-interface Receivers {
-  readonly uuid: Uuid | undefined
-  readonly group: string | undefined
-  readonly everyMember: boolean | undefined
-}
+import type { NodeContext } from './wiring/node-context.ts'
 
 /** A sending loop has to let the node work after this time, or its peers take it for dead. */
 const TURN_MS_MAX = 1_000
 /** Reading the clock takes a fifth of the time of a small message, so fast loops skip it. */
 const FAST_CALLS = 16
 const FAST_MS = 1
+/** A program that fills a queue within this time sends a burst. */
+const BURST_MS = 5_000
 /** So much may wait for the peers to come back after a long block. */
 const HELD_BYTES_MAX = 65_536
 
@@ -32,8 +30,17 @@ export class Congestion {
   readonly #clock: Clock
   readonly #waiters: Waiters
   readonly #reunion: Reunion
-  /** The peers whose queues were congested before this turn. Undefined until a message waits. */
-  #congestedBefore: ReadonlySet<Uuid> | undefined
+  readonly #circles: Circles
+  /**
+   * The peers whose queues were congested before this turn, each with the time of the last turn
+   * before which it was not.
+   */
+  #congestedSince = new Map<Uuid, number>()
+  /** When the last turn began in which a message had to wait. */
+  #turnAt = -NEVER
+  #isInTurn = false
+  /** The count of sent messages when a wait last passed a circle. */
+  #passedAtCount = -1
   /** When this turn of a sending loop has lasted too long. Undefined until the loop first asks. */
   #overdueAt: number | undefined
   /** Whether isCongested() has asked the loop to let the node work. */
@@ -41,38 +48,49 @@ export class Congestion {
   #checkedAt = -NEVER
   #skipCount = 0
 
-  constructor(harmony: Harmony, clock: Clock, waiters: Waiters, reunion: Reunion) {
-    this.#reunion = reunion
+  constructor({ harmony, host, waiters }: NodeContext, reunion: Reunion, circles: Circles) {
     this.#harmony = harmony
-    this.#clock = clock
+    this.#clock = host.clock
     this.#waiters = waiters
+    this.#reunion = reunion
+    this.#circles = circles
   }
 
   /** See `Lyre.congested()`. Loops call this for each message. */
   isCongested(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {
-    return this.#isQueueLong(uuid, group, everyMember) || this.#isTurnOverdue()
+    if (!this.#isQueueLong(uuid, group, everyMember)) return this.#isTurnOverdue()
+    // A loop may ask again after its wait, before it sends.
+    const hasPassed = this.#passedAtCount === this.#harmony.liveMessages.sent
+    return !hasPassed || this.#isLongPastCircle(uuid, group, everyMember)
   }
 
   /** See `Lyre.drained()`. */
-  async drained({ uuid, group, everyMember }: Receivers, limits: WaitLimits): Promise<void> {
+  async drained(
+    { uuid, group, everyMember }: Receivers & { readonly everyMember: boolean | undefined },
+    limits: WaitLimits,
+  ): Promise<void> {
     const clock = this.#clock
     if (this.#mustYield || this.#isTurnOverdue()) {
       // A timer fires after the sockets have been read and written, while defer() may come sooner.
       await new Promise<void>((resolve) => clock.timer(resolve).set(clock.now() + 1))
     }
 
+    const isLong = this.#isQueueLong(uuid, group, everyMember)
+    const wait = isLong ? this.#circles.beginWait({ uuid, group }) : undefined
     // A member that stops answering changes the result without any event.
     const pauseTimer = clock.timer(() => this.#waiters.settle())
     const poll = (): true | undefined => {
-      if (!this.#isQueueLong(uuid, group, everyMember)) return true
+      if (wait === undefined || this.#isOver(wait, everyMember)) return true
       if (group !== undefined) pauseTimer.set(this.#harmony.nextPauseAt(group, clock.now()))
       return undefined
     }
-    await this.#waiters.wait(limits, {
-      poll,
-      late: () => `messages still wait to be sent after ${limits.timeoutMs} ms`,
-      ended: () => pauseTimer.set(NEVER),
-    })
+    try {
+      const late = (): string => `messages still wait to be sent after ${limits.timeoutMs} ms`
+      await this.#waiters.wait(limits, { poll, late })
+    } finally {
+      pauseTimer.set(NEVER)
+      if (wait !== undefined) this.#circles.endWait(wait)
+    }
   }
 
   /**
@@ -80,26 +98,54 @@ export class Congestion {
    * @throws BurstError if the message would drop a peer that has had no chance to read.
    */
   checkBurst(content: Frames, uuid: Uuid | undefined, group: string | undefined): void {
-    const before = this.#congestedBefore ?? this.#beginBurst(this.#harmony.congestedPeers())
+    if (!this.#isInTurn) this.#beginTurn(this.#harmony.congestedPeers())
     for (const peer of this.#harmony.endangeredBy(content, uuid, group)) {
-      if (before.has(peer.uuid)) continue
+      const since = this.#congestedSince.get(peer.uuid)
+      if (since !== undefined) {
+        // One weak member must never end a publisher.
+        const now = this.#clock.now()
+        if (now - since > BURST_MS || !this.#harmony.areAllBusy(uuid, group, now)) continue
+        // A program that catches the error must not lose the earlier messages a moment later.
+        this.#congestedSince.set(peer.uuid, now)
+      }
       throw new BurstError(
-        `this message is not sent, because the program has sent more to ${peer.name} at once than its queue can hold. The earlier messages still arrive. In a loop, await lyre.drained() whenever lyre.congested() is true`,
+        `this message is not sent, because the program has sent more to ${peer.name} in a short time than its queue can hold. The earlier messages still arrive. In a loop, await lyre.drained() whenever lyre.congested() is true`,
       )
     }
   }
 
   /** A message of the program has to wait, and all queues were empty before. */
   handleFirstWaiting(): void {
-    if (this.#congestedBefore === undefined) this.#beginBurst([])
+    if (!this.#isInTurn) this.#beginTurn([])
   }
 
-  #beginBurst(congested: readonly Uuid[]): ReadonlySet<Uuid> {
-    this.#congestedBefore = new Set(congested)
+  #beginTurn(congested: readonly Uuid[]): void {
+    const before = this.#congestedSince
+    if (congested.length > 0 || before.size > 0) {
+      this.#congestedSince = new Map(
+        congested.map((uuid) => [uuid, before.get(uuid) ?? this.#turnAt]),
+      )
+    }
+    this.#turnAt = this.#clock.now()
+    this.#isInTurn = true
     this.#clock.defer(() => {
-      this.#congestedBefore = undefined
+      this.#isInTurn = false
     })
-    return this.#congestedBefore
+  }
+
+  #isOver({ uuid, group, mayPass }: DrainWait, everyMember: boolean | undefined): boolean {
+    if (!mayPass) return !this.#isQueueLong(uuid, group, everyMember)
+    if (this.#isLongPastCircle(uuid, group, everyMember)) return false
+    this.#passedAtCount = this.#harmony.liveMessages.sent
+    return true
+  }
+
+  #isLongPastCircle(
+    uuid: Uuid | undefined,
+    group: string | undefined,
+    everyMember: boolean | undefined,
+  ): boolean {
+    return this.#harmony.slowPrograms.pastCircle(() => this.#isQueueLong(uuid, group, everyMember))
   }
 
   #isQueueLong(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {

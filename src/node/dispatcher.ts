@@ -88,19 +88,14 @@ export class Dispatcher {
     this.#warnings = new Warnings(lyre, node.problems)
     this.backlogs = new Backlogs({
       warnings: this.#warnings,
-      now: () => node.host.clock.now(),
-      reportBehind: (sender) => {
-        node.harmony.reportBehind(sender, driver.commandTime())
-        driver.run()
-      },
-      reportCaughtUp: () => {
-        node.harmony.reportCaughtUp(driver.now())
-        driver.run()
-      },
+      clock: node.host.clock,
+      slowPrograms: () => node.harmony.slowPrograms,
+      commandTime: () => driver.commandTime(),
+      write: () => node.harmony.idle || driver.run(),
+      settle: () => node.waiters.settle(),
     })
-    this.watchedListeners = new WatchedListeners(new Backlog(this.backlogs, true), (error) =>
-      this.#takeError(error),
-    )
+    const ofListeners = new Backlog(this.backlogs, node.settings.limits, 'listeners')
+    this.watchedListeners = new WatchedListeners(ofListeners, (error) => this.#takeError(error))
   }
 
   /** Whether the program gets the events of values. */
@@ -128,8 +123,9 @@ export class Dispatcher {
       if (site !== undefined) this.#node.usageWarnings.warnSoon('events-missed', SLOW_LOOP, site)
     }
 
-    const backlog = new Backlog(this.backlogs, site !== undefined)
-    const stream = new EventStream(this.#node.settings.limits, backlog, ended, overran)
+    const { limits } = this.#node.settings
+    const backlog = new Backlog(this.backlogs, limits, site === undefined ? 'pipe' : 'loop')
+    const stream = new EventStream(limits, backlog, ended, overran)
     if (signal?.aborted) {
       stream.end()
     } else {

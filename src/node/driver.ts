@@ -35,6 +35,8 @@ export interface DriverHandlers {
    * @returns how long the machine slept.
    */
   readonly checkAddresses: (now: number) => number
+  /** A peer has said whether its program is behind. */
+  readonly reported: () => void
   /** The process has not run for so long that peers may have forgotten the node. */
   readonly stoodStill: () => void
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
@@ -90,7 +92,7 @@ export class Driver {
    */
   commandTime(): number {
     const count = this.#commandCount++
-    return count < COMMANDS_AT_ONCE || count % COMMANDS_AT_ONCE === 0 ? this.now() : this.#lastNow
+    return count < FIRST_COMMANDS || count % COMMANDS_AT_ONCE === 0 ? this.now() : this.#lastNow
   }
 
   /** Sends the effects to this network from now on. Undefined when it is closed. */
@@ -169,7 +171,8 @@ export class Driver {
         this.#dispatchConnection(effect.connection, { type: 'closed', reason: effect.reason })
         mesh?.close(effect.connection)
         break
-      case 'caught-up':
+      case 'backlog-report':
+        this.#handlers.reported()
         this.#waiters.settle()
         break
       case 'seed':
@@ -327,6 +330,7 @@ export class Driver {
 
 /** How many commands share one reading of the clock. */
 const COMMANDS_AT_ONCE = 32
+const FIRST_COMMANDS = 4
 /** After a block of this share of the expired timeout, peers may have forgotten the node. */
 const STANDSTILL_SHARE = 0.9
 

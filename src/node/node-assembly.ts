@@ -1,4 +1,4 @@
-import { groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts'
+import { FORWARDED_GROUP, groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts'
 import { DESCRIPTIONS_CHANNEL } from '../../protocol/descriptions/descriptions.ts'
 import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
 import { EVERY_KEY } from '../../protocol/values/subscriptions.ts'
@@ -101,7 +101,7 @@ export class NodeAssembly {
     hooks: SimulationHooks | undefined,
   ) {
     const context = new NodeContext(lyre, settings, host, hooks, () => this.openValues())
-    const { harmony, waiters, lifecycle, usageWarnings } = context
+    const { lifecycle, usageWarnings } = context
     this.#lyre = lyre
     this.#context = context
     if (settings.want === undefined) {
@@ -115,7 +115,7 @@ export class NodeAssembly {
       values: () => this.values?.list(undefined) ?? [],
     })
     const reunion = new Reunion(context, driver)
-    this.congestion = new Congestion(harmony, host.clock, waiters, reunion)
+    this.congestion = new Congestion(context, reunion, events.backlogs.circles)
     const sender = new Sender(lyre, context, driver, this.congestion, reunion, () =>
       this.openValues(),
     )
@@ -146,6 +146,8 @@ export class NodeAssembly {
     const { core, deliverEarlierRun } = this
     const search = (ending: AbortSignal): Promise<void> =>
       searchAtStart(core, this.openLists(), ending)
+    if (core.settings.advertise !== undefined && core.sender.hasRoomForGroup)
+      core.sender.joinAny(FORWARDED_GROUP)
     if (core.settings.want?.length || this.#wantsValuesUnasked) this.openValues()
     return this.core.lifecycle.start((run) =>
       startRun(core, run, { signal, deliverEarlierRun, search }),
@@ -406,6 +408,7 @@ export class NodeAssembly {
     return new Driver(this.#context, parts, {
       emit: (event) => this.core.events.dispatch(event),
       checkAddresses: (now) => checkAddresses(this.core, now),
+      reported: () => this.core.events.backlogs.circles.check(),
       stoodStill: () => this.core.settings.isInternal || this.core.sender.reunion.begin(),
       checked: () => {
         this.core.events.heardEvents.poll()

@@ -7,6 +7,8 @@ import t from 'tap'
 import { Simulation } from '../../sim/index.ts'
 import { Told } from '../support/simulation.ts'
 
+/** The messages by which a node subscribes to the values of a peer. */
+const OPENING_COUNT = 2
 const FAST_WIFI = { bandwidthBytes: 100_000, chunkBytes: 8_000 }
 
 /**
@@ -76,7 +78,7 @@ t.test('an occasional message and its confirmation take two writes (harmony.md 5
   const [ada, bob] = lyres
   ada.whisper(bob.uuid, 'hi')
   t.equal(await writes(2), 2)
-  t.match(ada.diagnostics().messages, { sent: 1, confirmed: 1 })
+  t.match(ada.diagnostics().messages, { sent: OPENING_COUNT + 1, confirmed: OPENING_COUNT + 1 })
 })
 
 for (const [count, bytes, chunkBytes] of [
@@ -95,7 +97,7 @@ for (const [count, bytes, chunkBytes] of [
       const { connections } = simulation.statistics
       for (let sent = 0; sent < count; sent++) ada.whisper(bob.uuid, new Uint8Array(bytes))
       await simulation.run(80_000)
-      t.match(ada.diagnostics().messages, { confirmed: count })
+      t.match(ada.diagnostics().messages, { confirmed: OPENING_COUNT + count })
       t.equal(simulation.statistics.connections, connections)
       t.notMatch(told.all.join(), 'evasive')
     },
@@ -108,7 +110,7 @@ t.test('short timeouts make progress be reported more often (zmtp.md 8.7)', asyn
   const [ada, bob] = lyres
   ada.whisper(bob.uuid, new Uint8Array(500_000))
   await simulation.run(7_000)
-  t.match(ada.diagnostics().messages, { confirmed: 1 })
+  t.match(ada.diagnostics().messages, { confirmed: OPENING_COUNT + 1 })
   t.notMatch(told.all.join(), 'evasive')
 })
 
@@ -122,7 +124,7 @@ t.test(
     await simulation.run(15_000)
     simulation.stall(ada, bob, { ms: 5_000 })
     await simulation.run(12_000)
-    t.match(ada.diagnostics().messages, { confirmed: 1 })
+    t.match(ada.diagnostics().messages, { confirmed: OPENING_COUNT + 1 })
     t.equal(simulation.statistics.connections, connections)
   },
 )

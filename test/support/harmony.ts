@@ -137,7 +137,7 @@ export function line(effect: Deed): string {
       return `seed ${effect.endpoint} ${effect.uuid?.slice(0, 4) ?? effect.reason}`
     case 'trace':
       return `trace ${effect.trace.type}`
-    case 'caught-up':
+    case 'backlog-report':
       return effect.type
     default:
       return isEvent(effect) ? event(effect) : `${effect.type} ${effect.connection}`

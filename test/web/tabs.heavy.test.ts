@@ -42,6 +42,8 @@ async function start(t, options = {}) {
   const story = []
   for (const type of ['enter', 'evasive', 'exit', 'whisper'])
     ada.on(type, (event) => event.peer.name === 'tab' && story.push(tell(event)))
+  await simulation.run(1)
+  t.same(story.splice(0), ['enter'])
   return { simulation, lyre, ada, tab, post, story }
 }
 

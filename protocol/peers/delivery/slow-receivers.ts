@@ -2,49 +2,46 @@
 // Both last no longer than a session.
 // Spec: links.md 8.
 
+import type { Uuid } from '../../base/bytes.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 
+/** What a peer that is behind has said. */
+export interface BehindReport {
+  /** The nodes that its program waits for, directly or through others. Undefined from 0.12. */
+  awaited: readonly Uuid[] | undefined
+  /** Whether it has named this node since our own program has been behind. */
+  isInCircle: boolean
+  /** Whether it has been told that our program waits for it. */
+  knowsOfWait: boolean
+}
+
+/** What is known of a peer that has been told that our program is behind. */
+export interface ToldSender {
+  /** The answer to this ZRE PING follows the messages that the peer has sent before it knew. */
+  readonly pingNumber: number
+  /** The number of its first message after that answer. */
+  firstNumber: number | undefined
+  /** Whether it has said that its program waits. */
+  isWaiting: boolean
+}
+
 export class SlowReceivers {
-  #isBehind = false
-  /** The peers that have said that they are behind. */
-  readonly #behind = new Set<PeerRecord>()
-  /** The peers that this node has told that it is behind. */
-  readonly #told = new Set<PeerRecord>()
+  readonly behind = new Map<PeerRecord, BehindReport>()
+  readonly told = new Map<PeerRecord, ToldSender>()
+  /** The nodes that our own report names. */
+  awaited: readonly Uuid[] = []
+  /** Set while a wait is checked that may pass the peers of a circle. */
+  isCircleOpen = false
 
-  /**
-   * Whether our program has to wait for a peer. If it is behind itself, it does not, because two
-   * programs that answer each other would block each other.
-   */
+  /** Whether our program has to wait for a peer. */
   slowsDown(peer: PeerRecord): boolean {
-    return this.#behind.size > 0 && !this.#isBehind && this.#behind.has(peer)
-  }
-
-  handleReport(peer: PeerRecord, isBehind: boolean): void {
-    if (isBehind) this.#behind.add(peer)
-    else this.#behind.delete(peer)
-  }
-
-  /**
-   * A message of a peer has arrived while our program is behind.
-   * @returns whether the peer has yet to be told.
-   */
-  handleBehind(sender: PeerRecord): boolean {
-    this.#isBehind = true
-    if (!sender.resumable || this.#told.has(sender)) return false
-    this.#told.add(sender)
-    return true
-  }
-
-  /** @returns the peers that have to be told. */
-  handleCaughtUp(): PeerRecord[] {
-    const told = [...this.#told]
-    this.#isBehind = false
-    this.#told.clear()
-    return told
+    if (this.behind.size === 0) return false
+    const report = this.behind.get(peer)
+    return report !== undefined && !(report.isInCircle && this.isCircleOpen)
   }
 
   remove(peer: PeerRecord): void {
-    this.#behind.delete(peer)
-    this.#told.delete(peer)
+    this.behind.delete(peer)
+    this.told.delete(peer)
   }
 }

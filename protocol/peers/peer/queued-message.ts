@@ -1,7 +1,13 @@
 // A message on its way to a peer, and the counts of what has become of such messages.
 // Spec: harmony.md 5.7 to 5.10.
 
-import { BEHIND_GROUP, isOfLog, MEMBERS_GROUP, READ_GROUP } from '../../channels/channels.ts'
+import {
+  BEHIND_GROUP,
+  isOfLog,
+  MEMBERS_GROUP,
+  READ_GROUP,
+  WAITING_GROUP,
+} from '../../channels/channels.ts'
 import type { ZreCommand, ZreMessage } from '../../zre/zre.ts'
 
 /**
@@ -65,5 +71,10 @@ export function isContent(command: ZreCommand | ZreMessage): boolean {
   if (command.type === 'whisper') return !isOfLog(command.content[0])
   if (command.type !== 'shout') return false
   const { group } = command
-  return group !== MEMBERS_GROUP && group !== BEHIND_GROUP && group !== READ_GROUP
+  return (
+    group !== MEMBERS_GROUP &&
+    group !== BEHIND_GROUP &&
+    group !== WAITING_GROUP &&
+    group !== READ_GROUP
+  )
 }

@@ -93,9 +93,8 @@ export function mustWaitForAnyMember(
 export function mustWaitForGroup(state: PeerMachineState, group: string, now: number): boolean {
   const members = state.groups.members(group) ?? new Set()
   const isPaused = (peer: PeerRecord): boolean => now >= state.confirmations.pauseAt(peer)
-  const isAnswering = (peer: PeerRecord): boolean =>
-    !peer.isObserver && isResponsive(peer) && !isPaused(peer)
-  if (![...members].some(isAnswering)) return mustWaitForAnyMember(state, members)
+  const hasAnswer = [...members].some((peer) => !peer.isObserver && isAnswering(state, peer, now))
+  if (!hasAnswer) return mustWaitForAnyMember(state, members)
 
   const hasPolicy = state.mailboxLimiter.policyOf(group) !== undefined
   // The fixed limits keep a short pause from overflowing a queue on a fast link.
@@ -109,6 +108,11 @@ export function mustWaitForGroup(state: PeerMachineState, group: string, now: nu
 /** Whether more messages can wait for an absent peer without the risk that it is dropped. */
 function hasRoom({ mailboxLimiter }: PeerMachineState, { mailbox }: PeerRecord): boolean {
   return !mailbox.congested || !mailboxLimiter.isCrowded(mailbox)
+}
+
+/** Whether a peer is responsive, and has not paused. */
+export function isAnswering(state: PeerMachineState, peer: PeerRecord, now: number): boolean {
+  return isResponsive(peer) && now < state.confirmations.pauseAt(peer)
 }
 
 /** Whether a peer is neither evasive nor silent. */

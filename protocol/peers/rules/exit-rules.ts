@@ -1,6 +1,7 @@
 // Handles connections that break, and sessions ("sessions") that end.
 // Spec: harmony.md 5.2, 5.7, 5.9 and 6.
 
+import { FORWARDED_GROUP } from '../../channels/channels.ts'
 import type { ConnectionChange } from '../effects.ts'
 import { ANSWER_TIMEOUT_MS } from '../liveness/probe-table.ts'
 import type { ConnectionId, Outbound } from '../peer/connection-states.ts'
@@ -54,7 +55,9 @@ function handleOutboundLoss(
     if (loss.type === 'refused' && !peer.present) {
       state.refusals.add(endpoint, loss.reason, state.now, loss.code)
     }
-    handleDialFailure(state, peer, loss)
+    // A closed port may be a tunnel that restarts (harmony.md 5.20).
+    const isForwarded = peer.present && peer.groups.has(FORWARDED_GROUP)
+    handleDialFailure(state, peer, isForwarded ? { ...loss, nobodyListens: false } : loss)
     if (outboundState === 'dialling') state.dials.markVacant(endpoint, peer)
   } else if (peer.resumable) {
     state.trace({ type: 'link-lost', uuid: peer.uuid, reason: loss.reason })

@@ -8,13 +8,15 @@ import {
   MEMBERS_GROUP,
   READ_GROUP,
   STOPPING_GROUP,
+  WAITING_GROUP,
 } from '../../channels/channels.ts'
 import type { Frames, ZreMessage } from '../../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from '../elections.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
+import { handleReport, handleWaiting } from './backlog-reports.ts'
 import { handleMembers } from './member-list-responder.ts'
-import { dropLatest, post, sendLatest } from './outgoing-messages.ts'
+import { dropLatest, post } from './outgoing-messages.ts'
 import { startProbe } from './probe-rules.ts'
 import { renew } from './quiet-peer-pings.ts'
 
@@ -102,7 +104,7 @@ export function limitGroups(state: PeerMachineState, newest: PeerRecord): void {
   state.end(peer, { cause: 'refused', reason })
 }
 
-/** A shout to a group that this node has not joined. Four such groups are part of the protocol. */
+/** A shout to a group that this node has not joined. Five such groups are part of the protocol. */
 function handleUnjoinedShout(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -110,7 +112,8 @@ function handleUnjoinedShout(
 ): void {
   if (group === MEMBERS_GROUP) handleMembers(state, peer, content)
   else if (group === EXIT_GROUP) startProbe(state, peer, 'goodbye')
-  else if (group === BEHIND_GROUP) handleBehind(state, peer, content[0]?.[0] === 1)
+  else if (group === BEHIND_GROUP) handleReport(state, peer, content)
+  else if (group === WAITING_GROUP) handleWaiting(state, peer)
   else if (group === READ_GROUP) handleRead(peer, content)
   else {
     state.count('shout-after-leave')
@@ -142,14 +145,6 @@ function handleGoodbye(state: PeerMachineState, peer: PeerRecord): void {
   if (resumption.finalUnhandledCount !== undefined)
     mailbox.setUnhandledCount(resumption.finalUnhandledCount)
   state.end(peer, { cause: 'goodbye', reason: 'it said GOODBYE' })
-}
-
-/** The program of a peer has fallen behind, or has caught up (links.md 8.2). */
-function handleBehind(state: PeerMachineState, peer: PeerRecord, isBehind: boolean): void {
-  state.slowReceivers.handleReport(peer, isBehind)
-  if (isBehind) return
-  sendLatest(state, peer)
-  state.effects.push({ type: 'caught-up' })
 }
 
 function handleJoin(

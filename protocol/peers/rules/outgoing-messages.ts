@@ -2,7 +2,7 @@
 // Spec: harmony.md 4.8, 4.9, 5.8 and 7.6 to 7.8.
 
 import { Writer } from '../../base/bytes.ts'
-import { BEHIND_GROUP, channelOfGroup, isOfLog, READ_GROUP } from '../../channels/channels.ts'
+import { channelOfGroup, isOfLog, READ_GROUP } from '../../channels/channels.ts'
 import { LITTLE_BYTES } from '../../links/links.ts'
 import type { Frames } from '../../zre/zre.ts'
 import { LARGE_BYTES } from '../delivery/long-queues.ts'
@@ -145,12 +145,6 @@ function requestConfirmation(state: PeerMachineState, peer: PeerRecord): void {
   if (state.slowReceivers.slowsDown(peer)) return
   if (peer.canAnswerPing) sendZmtpPing(state, peer)
   else if (peer.isUp) requestZreConfirmation(state, peer)
-}
-
-/** Tells a Lyre peer whether our program is behind with its messages (links.md 8.1). */
-export function sendBehind(state: PeerMachineState, peer: PeerRecord, isBehind: boolean): void {
-  const content = [Uint8Array.of(Number(isBehind))]
-  post(state, peer, { type: 'shout', group: BEHIND_GROUP, content, bytes: 0, referenceCount: 0 })
 }
 
 /**

@@ -19,7 +19,7 @@ export function removeHandle(handle: Handle): void {
   handles.delete(handle)
 }
 
-/** Adds a socket or a server until it closes. */
+/** Adds a socket until it closes. */
 export function addSocket(
   socket: Handle & { once(type: 'close', listener: () => void): unknown },
 ): void {

@@ -6,7 +6,7 @@ import { createServer, isIP, Socket, type SocketConstructorOpts } from 'node:net
 import { NetworkError } from '../../errors.ts'
 import { CLOSED_BY_PEER } from '../close-reasons.ts'
 import type { Stream, StreamHandlers, Streams } from '../host.ts'
-import { addSocket } from './node-handles.ts'
+import { addHandle, removeHandle } from './node-handles.ts'
 import { beginRead, endRead } from './write-coalescing.ts'
 
 /**
@@ -42,11 +42,12 @@ export const systemStreams: Streams = {
     }
     // If a connection breaks before it is accepted, its peer dials again.
     server.on('error', () => {})
-    addSocket(server)
+    addHandle(server)
     const bound = server.address()
     return {
       port: typeof bound === 'object' && bound !== null ? bound.port : port,
-      close: () => void server.close(),
+      // A server whose sockets were taken over never emits `close`.
+      close: () => removeHandle(server.close()),
     }
   },
 
@@ -88,7 +89,7 @@ export class SystemStream implements Stream {
   }
 
   attach(socket: Socket): void {
-    addSocket(socket)
+    addHandle(socket)
     this.#socket = socket
     this.#remoteAddress = addressOf(socket, 'remoteAddress')
     if (socket instanceof Tcp) return
@@ -127,6 +128,7 @@ export class SystemStream implements Stream {
         this.#failure = about as NodeJS.ErrnoException
         break
       case 'close':
+        removeHandle(this.#socket)
         this.#handlers?.close(
           this.#failure?.message ?? CLOSED_BY_PEER,
           this.#failure?.code === 'ECONNREFUSED',

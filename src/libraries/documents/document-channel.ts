@@ -254,12 +254,13 @@ export class DocumentChannel {
   }
 
   #share(): Sharing {
-    const uuids = [...this.#traffic].flatMap(([uuid, { editCount, editPosition }]) =>
-      editCount > 0 || editPosition !== undefined ? uuid : [],
+    const edited = new Map(
+      [...this.#traffic].filter(([, one]) => one.editCount > 0 || one.editPosition !== undefined),
     )
-    const watch = this.#queues.watchFirst(uuids, (uuid) => {
-      const traffic = this.#traffic.get(uuid)
-      return traffic?.editCount === 0 ? traffic.editPosition : undefined
+    const watch = this.#queues.watchFirst([...edited.keys()], (uuid) => {
+      const traffic = edited.get(uuid) as Traffic
+      if (traffic.editCount === 0) return traffic.editPosition ?? 'none'
+      return this.#traffic.get(uuid) === traffic && !traffic.isCut ? undefined : 'none'
     })
     const lost = (): Unsent[] => {
       const peers = watch.vanished()

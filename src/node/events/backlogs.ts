@@ -6,42 +6,51 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Warnings } from '../warnings/warnings.ts'
 import type { Backlog, BacklogWatcher } from './backlog.ts'
+import { Circles, type CirclesNode } from './circles.ts'
 
 const STUCK_MS = 30_000
 
 const STUCK =
   'this program has handled none of its waiting messages for 30 s, so their senders no longer wait for it: give each wait in its listeners and in its loops over events() a time limit'
 
-interface BacklogsNode {
+interface BacklogsNode extends CirclesNode {
   readonly warnings: Warnings
-  now(): number
-  reportBehind(sender: Uuid): void
-  reportCaughtUp(): void
 }
 
 /** The readers of one node that are behind. */
 export class Backlogs implements BacklogWatcher {
+  readonly circles: Circles
   readonly #node: BacklogsNode
-  /** Those that slow their senders, each with the time of its last progress. */
+  /** Those that slow their senders, each with the time of its last sign of work. */
   readonly #behind = new Map<Backlog, number>()
   /** Those that handle nothing, and so no longer slow anybody. */
   readonly #stuck = new Set<Backlog>()
 
   constructor(node: BacklogsNode) {
     this.#node = node
+    this.circles = new Circles(node)
+  }
+
+  isExcused(backlog: Backlog, sender: Uuid, excusedBytes: number): boolean {
+    if (this.#stuck.size > 0 && this.#stuck.has(backlog)) return false
+    return this.#node.slowPrograms().isExcused(sender, excusedBytes)
   }
 
   handleMessage(backlog: Backlog, sender: Uuid, isLong: boolean): void {
     if (!this.#behind.has(backlog)) {
       if (!isLong || this.#stuck.has(backlog)) return
-      this.#behind.set(backlog, this.#node.now())
+      this.#hold(backlog)
     }
-    this.#node.reportBehind(sender)
+    this.#node.slowPrograms().reportBehind(sender, this.#node.commandTime())
+    this.#node.write()
   }
 
   handleProgress(backlog: Backlog): void {
-    if (this.#endStuck(backlog) || this.#behind.has(backlog))
-      this.#behind.set(backlog, this.#node.now())
+    if (this.#endStuck(backlog)) this.#hold(backlog)
+    else if (this.#behind.has(backlog)) {
+      this.#behind.set(backlog, this.#node.clock.now())
+      this.circles.handleProgress(backlog)
+    }
   }
 
   handleCaughtUp(backlog: Backlog): void {
@@ -51,16 +60,28 @@ export class Backlogs implements BacklogWatcher {
 
   /** Call it whenever the node checks its timeouts. */
   poll(): void {
-    for (const [backlog, progressAt] of this.#behind) {
-      if (this.#node.now() - progressAt < STUCK_MS) continue
-      this.#stuck.add(backlog)
-      this.#release(backlog)
-      this.#node.warnings.raise('events-unhandled', STUCK, { severity: 'warning' })
+    for (const [backlog, workedAt] of this.#behind) {
+      const now = this.#node.clock.now()
+      // In a pipeline, a reader stands still for as long as the next program needs to catch up.
+      if (this.circles.hasLongWait(now)) this.#behind.set(backlog, now)
+      else if (now - workedAt >= STUCK_MS) {
+        this.#stuck.add(backlog)
+        this.#release(backlog)
+        this.#node.warnings.raise('events-unhandled', STUCK, { severity: 'warning' })
+      }
     }
   }
 
+  #hold(backlog: Backlog): void {
+    this.#behind.set(backlog, this.#node.clock.now())
+    this.circles.addReader(backlog)
+  }
+
   #release(backlog: Backlog): void {
-    if (this.#behind.delete(backlog) && this.#behind.size === 0) this.#node.reportCaughtUp()
+    if (!this.#behind.delete(backlog)) return
+    if (this.#behind.size === 0) this.#node.slowPrograms().reportCaughtUp(this.#node.commandTime())
+    this.circles.removeReader(backlog)
+    this.#node.write()
   }
 
   /** @returns whether the reader was stuck. */

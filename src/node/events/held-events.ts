@@ -4,10 +4,12 @@
 // Spec: members.md, "The start".
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { BEHIND_BYTES, BEHIND_MESSAGES, bytesOfContent } from './backlog.ts'
+import { BEHIND_MESSAGES, bytesOfContent } from './backlog.ts'
 import type { HandlerEvent, LyreEvent } from './events.ts'
 
 export type ProgramEvent = LyreEvent | HandlerEvent
+
+const HELD_BYTES_MAX = 8_388_608
 
 export class HeldEvents {
   /** Whether events have to pass add(). It is a field, because each message reads it. */
@@ -98,7 +100,7 @@ export class HeldEvents {
       this.#next = 0
       this.#queueBytes = 0
       this.isActive = this.#ofStartingPeers.size > 0
-    } else if (this.#queue.length > BEHIND_MESSAGES || this.#queueBytes > BEHIND_BYTES) {
+    } else if (this.#queue.length > BEHIND_MESSAGES || this.#queueBytes > HELD_BYTES_MAX) {
       for (const handleFull of this.#holds) handleFull()
     }
   }

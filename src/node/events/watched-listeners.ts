@@ -11,6 +11,9 @@ export class WatchedListeners {
   readonly #takeError: (error: unknown) => boolean
   readonly #wrappers = new WeakMap<object, Listener>()
   readonly #originals = new WeakMap<object, object>()
+  /** The messages that listeners have not finished, and their content. */
+  #count = 0
+  #bytes = 0
 
   /** @param takeError returns false for an error that has to stay an unhandled rejection. */
   constructor(backlog: Backlog, takeError: (error: unknown) => boolean) {
@@ -55,8 +58,12 @@ export class WatchedListeners {
 
     const { peer, content } = event as Extract<ProgramEvent, { readonly content: unknown }>
     const bytes = bytesOfContent(content)
-    const finish = (): void => this.#backlog.remove(bytes)
-    this.#backlog.add(peer.uuid, bytes)
+    const finish = (): void => {
+      this.#bytes -= bytes
+      this.#backlog.handleTaken(--this.#count, this.#bytes)
+    }
+    this.#bytes += bytes
+    this.#backlog.handleMessage(peer.uuid, ++this.#count, this.#bytes)
     result.then(finish, (error: unknown) => {
       finish()
       rethrow(error)

@@ -305,7 +305,11 @@ export interface LyreLimits {
    * Default: as many as `eventBytesMax` allows.
    */
   readonly eventsMax: number
-  /** Bytes of memory of these events, about, for each stream. Default: 33,554,432 (32 MiB). */
+  /**
+   * Bytes of memory of these events, about, for each stream. At a quarter of either limit, senders
+   * are told to wait, and what they have sent until then does not count. Default: 33,554,432 (32
+   * MiB).
+   */
   readonly eventBytesMax: number
   /**
    * Bytes of JSON in the arguments or the result of one call, not counting binary data. The JSON

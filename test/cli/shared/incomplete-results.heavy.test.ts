@@ -59,7 +59,8 @@ t.test('a list names the node that it cannot reach, and ends with 1', async (t) 
   const { uuid, name, endpoint } = doors[0]
   for (const [words, field] of LISTS) {
     const { code, errors, json } = await run(`${words} --json`)
-    t.same([code, errors, json[0][field].length], [1, NO_ANSWER, 2], words)
+    const isAnswered = words.includes('--count')
+    t.same([code, errors, json[0][field].length], [isAnswered ? 0 : 1, NO_ANSWER, 2], words)
     t.has(json[0], { isComplete: false, missing: wholeList([{ uuid, name, endpoint }]) }, words)
   }
   t.match(await run('send --peer door-1 hello'), { code: 1, errors: NO_ANSWER })

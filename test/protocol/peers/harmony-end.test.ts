@@ -429,7 +429,8 @@ t.test('the command STOPPING counts as the announcement (zmtp.md 11.1)', async (
   t.strictSame(machine.lines(), ['stopping -1'], 'only Lyre peers get it')
 
   harmony.handleStopping(-1, machine.now)
-  t.equal(machine.shout('A', 'late'), 0)
+  machine.say(-1, { type: 'join', group: 'B', status: 1 })
+  t.strictSame([machine.shout('A', 'late'), machine.shout('B', 'late')], [0, 0])
 })
 
 t.test('a resumed session carries the announcements of both sides (zmtp.md 11.2)', async (t) => {

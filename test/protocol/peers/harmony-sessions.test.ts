@@ -1,6 +1,7 @@
 // The contact between two Lyre nodes continues when its connections break. Rules 5.7 and 5.11.
 
 import t from 'tap'
+import { FORWARDED_GROUP } from '../../../protocol/channels/channels.ts'
 import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 
@@ -161,6 +162,13 @@ t.test('a crash after short resets is noticed soon (harmony.md 5.12)', async (t)
   t.match(machine.continue(-2, 1), wholeList(['close -1', 'hold -2', 'resume -2']))
   t.match(machine.at(2_000).join(), 'share -2')
   t.strictSame(refuse(machine, machine.lost(-2), 6_000), ['5000 exit p1 link'])
+})
+
+t.test('a peer behind a forwarded port gets the expired timeout (harmony.md 5.20)', async (t) => {
+  const machine = met()
+  machine.say(-1, { type: 'join', group: FORWARDED_GROUP, status: 1 })
+  const events = refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 35_000)
+  t.match(events.at(-1), /^31\d{3} exit p1 expired$/)
 })
 
 t.test(

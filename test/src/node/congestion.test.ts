@@ -30,6 +30,34 @@ t.test('the message that would overflow a queue throws, and the earlier ones arr
   t.strictSame(seen, { received: count, exits: 0 })
 })
 
+for (const [name, pauseMs, hasOther, isRefused] of [
+  ['a burst over several turns throws', 10, false, true],
+  ['a peer whose queue fills slowly is dropped', 200, false, false],
+  ['a slow peer is dropped if another one keeps up', 50, true, false],
+]) {
+  t.test(name, async (t) => {
+    const { simulation, ada, bob, seen } = await pair(t)
+    ada.on('warning', () => {})
+    if (hasOther) {
+      const other = simulation.createLyre()
+      other.on('shout', () => {}).join('G')
+      await other.start()
+      await simulation.run(3_000)
+    }
+    simulation.setLink(ada, bob, { bandwidthBytes: 1_000_000 })
+
+    let count = 0
+    const send = async () => {
+      for (; count < 100 && seen.exits === 0; count++) {
+        ada.shout('G', PICTURE)
+        await simulation.sleep(pauseMs)
+      }
+    }
+    const error = await simulation.runUntil(send().catch((error) => error))
+    t.strictSame([error?.name, seen.exits], isRefused ? ['UsageError', 0] : [undefined, 1])
+  })
+}
+
 t.test('a burst never throws under an overflow policy', async (t) => {
   const { ada } = await pair(t, { overflow: { G: 'drop-oldest' } })
   for (let count = 0; count < 100; count++) ada.shout('G', PICTURE)

@@ -7,7 +7,8 @@ import { startNodes } from '../../support/simulation.ts'
 async function begin(t) {
   const { simulation, nodes } = await startNodes(t, {}, { name: 'monitor', group: 'BACKUPS' })
   const [backup, monitor] = nodes
-  const [heard, codes] = [[], []]
+  const heard = []
+  const codes = []
   for (const type of ['shout', 'whisper'])
     monitor.on(type, ({ content }) => heard.push(text(content)))
   monitor.on('exit', ({ cause }) => heard.push(cause))

@@ -490,22 +490,6 @@ t.test(
 )
 
 t.test(
-  'a node that is behind tells each sender once, and waits for none (links.md 8.1)',
-  async (t) => {
-    const machine = withMembers()
-    const { harmony } = machine
-    report(machine, 1, true)
-    for (let count = 0; count < 3; count++) harmony.reportBehind(PEER, machine.now)
-    t.strictSame(sent(machine), ['1:1'])
-    t.equal(harmony.congested(PEER, undefined), false)
-
-    harmony.reportCaughtUp(machine.now)
-    t.strictSame(sent(machine), ['1:1'])
-    t.equal(harmony.congested(PEER, undefined), true)
-  },
-)
-
-t.test(
   'an observer gets shouts, but neither counts nor slows anybody (harmony.md 7.16)',
   async (t) => {
     const machine = new Machine({ limits: { queueMessagesMax: 8 } })
@@ -522,6 +506,17 @@ t.test(
     t.equal(machine.harmony.peerCount(), 1, 'it misses shouts, and is not dropped')
   },
 )
+
+t.test('recipients are busy if all are congested and answer (harmony.md 7.17)', async (t) => {
+  const machine = withMembers()
+  const areBusy = (uuid, group) => machine.harmony.areAllBusy(uuid, group, machine.now)
+  machine.stalled.add(1)
+  for (let count = 0; count < 3; count++) shout(machine, 1_000_000, 'SAMPLES')
+  machine.settle()
+  t.strictSame([areBusy(PEER, undefined), areBusy(undefined, 'SAMPLES')], [true, false])
+  machine.at(machine.now + 6_000)
+  t.notOk(areBusy(PEER, undefined))
+})
 
 t.test('a message that would overflow a queue names its peer (harmony.md 7.17)', async (t) => {
   const machine = withMembers({ limits: { queueBytesMax: 100_000 } })

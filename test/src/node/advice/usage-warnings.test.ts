@@ -40,18 +40,19 @@ for (const [name, options, act, expected] of [
   })
 }
 
-/** Sends two bursts of five whispers, with a pause after each. */
-async function whisperBursts(simulation, from, to) {
-  for (let burst = 0; burst < 2; burst++) {
-    for (let index = 0; index < 5; index++) from.whisper(to.uuid, 'picture')
-    await simulation.run(10_000)
+/** Sends ten whispers without waiting for their receiver, and then pauses. */
+async function whisperQuickly(simulation, from, to) {
+  for (let index = 0; index < 10; index++) {
+    from.whisper(to.uuid, 'picture')
+    await simulation.run(100)
   }
+  await simulation.run(20_000)
 }
 
 for (const [name, eventsMax, handle, expected] of [
   ['is too slow', 2, (simulation) => simulation.sleep(1_000), ['events-missed']],
   ['hangs', 2, () => new Promise(() => {}), ['events-missed']],
-  ['is slow, but catches up', 6, (simulation) => simulation.sleep(1_000), []],
+  ['is slow, but catches up', 12, (simulation) => simulation.sleep(1_000), []],
   ['has ended', 5, () => 'break', []],
   ['was aborted', 5, (_, reading) => reading.abort(), []],
 ]) {
@@ -65,7 +66,7 @@ for (const [name, eventsMax, handle, expected] of [
       }
     })()
 
-    await whisperBursts(simulation, bell, lyre)
+    await whisperQuickly(simulation, bell, lyre)
     t.strictSame(codes, expected)
   })
 }
@@ -76,14 +77,16 @@ t.test('missed events are printed without a handler, and their count stays true'
   lyre.removeAllListeners('warning')
   await simulation.run(3_000)
   const events = lyre.events()
-  await whisperBursts(simulation, bell, lyre)
+  await whisperQuickly(simulation, bell, lyre)
 
   t.match(printed(), {
     length: 1,
     0: wholeList([/^lyre: a loop over events\(\).*eventBytesMax.*feed/]),
   })
-  await events.next()
-  t.strictSame((await events.next()).value, { type: 'overrun', count: 11 })
+  await simulation.runUntil(lyre.stop())
+  let count = 0
+  for await (const event of events) count += event.type === 'overrun' ? event.count : 1
+  t.equal(count, 14, 'with enter, join, exit and stop')
 })
 
 t.test('only a program itself is warned that a node emits no error', async (t) => {

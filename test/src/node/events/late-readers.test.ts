@@ -37,7 +37,8 @@ for (const options of [{}, { want: 'level' }]) {
 
 t.test('all listeners of the first turn get the state, and later ones only changes', async (t) => {
   const { simulation, listen } = await begin(t)
-  const [first, second] = [listen(), listen()]
+  const first = listen()
+  const second = listen()
   await simulation.run(1)
   const third = listen()
   await simulation.run(1_000)

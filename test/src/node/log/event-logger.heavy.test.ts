@@ -333,7 +333,8 @@ for (const fidelity of FIDELITIES) {
     const [first, second, ...more] = statuses()
     t.equal(more.length, 0)
     t.match(first, { level: 3, text: 'peers: 2', peer: undefined })
-    t.match(first?.fields, { peers: 2, evasive: 0, sent: 10, received: 4, dropped: 0 })
+    // Two messages in each direction subscribe to the values of each peer.
+    t.match(first?.fields, { peers: 2, evasive: 0, sent: 14, received: 8, dropped: 0 })
     const told: Partial<Status> = { ...first?.fields }
     const { roundTripMinMs = 0, roundTripMs = 0, roundTripMaxMs = 0, lagMaxMs = 1 } = told
     t.ok(lagMaxMs <= 0.001, 'in virtual time nobody is late')

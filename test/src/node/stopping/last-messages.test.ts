@@ -62,7 +62,8 @@ t.test('a node that uploads during its stop drops no message in silence', async 
   const [office, camera] = nodes
   await simulation.run(3_000)
   simulation.setLink(camera, office, { bandwidthBytes: 500_000 })
-  let [sentCount, handledCount] = [0, 0]
+  let sentCount = 0
+  let handledCount = 0
   camera.on('shout', () => handledCount++)
   office.every(100, () => {
     sentCount += office.shout('COMMANDS', 'zoom')

@@ -87,6 +87,17 @@ for (const [name, work] of Object.entries(WORK)) {
   })
 }
 
+t.test('a peer that closes a document during the stop is not awaited', async (t) => {
+  const { simulation, nodes } = await startNodes(t, {}, {})
+  const [mine, theirs] = nodes.map((lyre) => shareYjs(lyre, 'notes', new Doc()))
+  nodes[0].on('warning', () => {})
+  await simulation.run(5_000)
+  simulation.setLinks({ bandwidthBytes: 1_000_000 })
+  mine.doc.getText().insert(0, 'x'.repeat(20_000_000))
+  simulation.schedule(2_000, () => theirs.destroy())
+  await t.resolves(simulation.runUntil(nodes[0].stop(), { timeoutMs: 10_000 }))
+})
+
 t.test('a plain live value keeps its second', async (t) => {
   const { simulation, job, near, far, finish } = await begin(t, LIVE_VALUE)
   simulation.partition([[job], [near, far]])

@@ -82,8 +82,8 @@ const ENDS = {
 }
 
 /** Starts a node beside a peer that has run for a while, and collects its warnings. */
-async function begin(t, take = () => {}, level = 'info', searchMs = 0) {
-  const { simulation, nodes } = await startNodes(t, { name: 'display', state: 'display' })
+async function begin(t, take = () => {}, level = 'info', searchMs = 0, want = undefined) {
+  const { simulation, nodes } = await startNodes(t, { name: 'display', state: 'display', want })
   const seen = { hasArrived: false, codes: [], texts: [], causes: [] }
   const got = () => void Object.assign(seen, { hasArrived: true })
   nodes[0].on('exit', ({ cause }) => seen.causes.push(cause))
@@ -122,6 +122,7 @@ async function begin(t, take = () => {}, level = 'info', searchMs = 0) {
   return { simulation, lyre, peer: nodes[0], seen, stop, stopBySignal, exit }
 }
 
+const beginUnwanted = (t, take) => begin(t, take, 'info', 0, [])
 const beginAlone = (t) => begin(t, (peer) => peer.stop(), 'off')
 
 /** Lets a node meet its peer in each channel. */
@@ -182,7 +183,7 @@ for (const [count, said] of [
 t.test(
   'an exit does not name a value that no peer wants, or a call without a server',
   async (t) => {
-    const { simulation, lyre, seen, exit } = await begin(t)
+    const { simulation, lyre, seen, exit } = await beginUnwanted(t)
     await simulation.run(5_000)
     WORK['a kept value'].give(lyre)
     WORK['a call'].give(lyre)
@@ -287,14 +288,17 @@ for (const [first, codes] of [
 
 for (const key of ['level', 'other']) {
   t.test(`a node that was never met is named only if no peer has the value: ${key}`, async (t) => {
-    const { simulation, lyre, seen, stop } = await begin(t, async (_peer, _got, simulation) => {
-      await simulation.createLyre({ want: 'level' }).start()
-      const laptop = simulation.createLyre({ name: 'laptop', want: [] })
-      laptop.set('battery', 80)
-      await laptop.start()
-      await simulation.sleep(3_000)
-      simulation.pause(laptop, { by: 'suspend' })
-    })
+    const { simulation, lyre, seen, stop } = await beginUnwanted(
+      t,
+      async (_peer, _got, simulation) => {
+        await simulation.createLyre({ want: 'level' }).start()
+        const laptop = simulation.createLyre({ name: 'laptop', want: [] })
+        laptop.set('battery', 80)
+        await laptop.start()
+        await simulation.sleep(3_000)
+        simulation.pause(laptop, { by: 'suspend' })
+      },
+    )
     await simulation.run(300)
     lyre.set(key, 1, { keepMs: 60_000 })
     await stop()

@@ -1,0 +1,80 @@
+// What the node asks and tells the peer machine about programs that are behind with their messages.
+// Spec: links.md 8.
+
+import type { Uuid } from '../base/bytes.ts'
+import type { PeerRecord } from './peer/peer-record.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
+import {
+  announceWait,
+  isExcused,
+  reportAwaited,
+  reportBehind,
+  reportCaughtUp,
+} from './rules/backlog-reports.ts'
+
+/** The peer `uuid`, or else the members of `group`, or else all peers. */
+export interface Receivers {
+  readonly uuid: Uuid | undefined
+  readonly group: string | undefined
+}
+
+export class SlowPrograms {
+  readonly #state: PeerMachineState
+  readonly #input: (now: number, act: () => void) => void
+
+  /** @param input runs something that may send as an input of the peer machine. */
+  constructor(state: PeerMachineState, input: (now: number, act: () => void) => void) {
+    this.#state = state
+    this.#input = input
+  }
+
+  /** A message of this peer has arrived while the program is behind. */
+  reportBehind(sender: Uuid, now: number): void {
+    const peer = this.#state.peers.get(sender)
+    if (peer?.present) this.#input(now, () => reportBehind(this.#state, peer))
+  }
+
+  reportCaughtUp(now: number): void {
+    this.#input(now, () => reportCaughtUp(this.#state))
+  }
+
+  /** See isExcused() in backlog-reports.ts. */
+  isExcused(sender: Uuid, excusedBytes: number): boolean {
+    const peer = this.#state.peers.get(sender)
+    return peer !== undefined && isExcused(this.#state, peer, excusedBytes)
+  }
+
+  /** The program has begun to wait in drained(). */
+  announceWait(receivers: Receivers, now: number): void {
+    const peers = this.#behindAmong(receivers)
+    if (peers.length > 0) this.#input(now, () => announceWait(this.#state, peers))
+  }
+
+  /** See reportAwaited() in backlog-reports.ts. */
+  reportAwaited(waits: readonly Receivers[], mayName: boolean, now: number): void {
+    const peers = [...new Set(waits.flatMap((receivers) => this.#behindAmong(receivers)))]
+    this.#input(now, () => reportAwaited(this.#state, peers, mayName))
+  }
+
+  /** Whether one of these peers is known to wait for this node. */
+  isInCircle(receivers: Receivers): boolean {
+    const { behind } = this.#state.slowReceivers
+    return this.#behindAmong(receivers).some((peer) => behind.get(peer)?.isInCircle)
+  }
+
+  /** Asks whether the program has to wait, as if the peers of a circle were not behind. */
+  pastCircle(isCongested: () => boolean): boolean {
+    const { slowReceivers } = this.#state
+    slowReceivers.isCircleOpen = true
+    const result = isCongested()
+    slowReceivers.isCircleOpen = false
+    return result
+  }
+
+  #behindAmong({ uuid, group }: Receivers): PeerRecord[] {
+    return [...this.#state.slowReceivers.behind.keys()].filter((peer) => {
+      if (uuid !== undefined) return peer.uuid === uuid
+      return !peer.isObserver && (group === undefined || peer.groups.has(group))
+    })
+  }
+}

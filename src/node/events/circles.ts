@@ -1,0 +1,162 @@
+// Breaks a circle of programs whose readers each wait in drained() for the next one. A node cannot
+// see which of its program's waits holds a reader up. So it lets them through one at a time, and
+// then gives the reader as many passes for each message as it has needed.
+// Spec: links.md 8.5 and 8.6.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { Receivers, SlowPrograms } from '../../../protocol/peers/slow-programs.ts'
+import type { Clock, Timer } from '../../host/host.ts'
+import type { Backlog } from './backlog.ts'
+
+/** A reader stands still if it needs this much longer than for its last message. */
+const STANDSTILL_MS = 1_000
+
+export interface CirclesNode {
+  readonly clock: Clock
+  slowPrograms(): SlowPrograms
+  /** The time for an input of the peer machine. */
+  commandTime(): number
+  /** Carries out the effects of the peer machine. */
+  write(): void
+  /** Lets the waits of the program check their conditions. */
+  settle(): void
+}
+
+/** One call of drained(). */
+export interface DrainWait extends Receivers {
+  readonly beganAt: number
+  /** Whether it may pass the peers of a circle. */
+  mayPass: boolean
+}
+
+/** A reader that is behind. */
+interface Reader {
+  tookAt: number
+  /** How long it last needed for a message without the end of a wait. */
+  paceMs: number
+  /** The waits that were let through since `tookAt`. */
+  passCount: number
+  /** The most waits that were let through for one message. */
+  passesNeeded: number
+}
+
+export class Circles {
+  readonly #node: CirclesNode
+  readonly #readers = new Map<Backlog, Reader>()
+  /** The oldest first. */
+  readonly #waits = new Set<DrainWait>()
+  #timer: Timer | undefined
+  /** Whether a wait has ended, and neither a new one has begun nor a reader has gone on since. */
+  #hasWaitEnded = false
+  /** Whether the last report was for a reader that stands still. */
+  #isReported = false
+  /** The waits that have yet to get their turn in this standstill. */
+  #due: DrainWait[] = []
+  #nextTurnsAt = -NEVER
+
+  constructor(node: CirclesNode) {
+    this.#node = node
+  }
+
+  addReader(backlog: Backlog): void {
+    const tookAt = this.#node.clock.now()
+    this.#readers.set(backlog, { tookAt, paceMs: 0, passCount: 0, passesNeeded: 0 })
+    this.#arm()
+  }
+
+  removeReader(backlog: Backlog): void {
+    this.#readers.delete(backlog)
+    this.#handleMove()
+  }
+
+  handleProgress(backlog: Backlog): void {
+    const reader = this.#readers.get(backlog) as Reader
+    const now = this.#node.clock.now()
+    if (!this.#hasWaitEnded) reader.paceMs = now - reader.tookAt
+    reader.tookAt = now
+    reader.passesNeeded = Math.max(reader.passesNeeded, reader.passCount)
+    reader.passCount = 0
+    this.#handleMove()
+  }
+
+  /** Call endWait() when the wait has ended. */
+  beginWait({ uuid, group }: Receivers): DrainWait {
+    const node = this.#node
+    const wait = { uuid, group, beganAt: node.clock.now(), mayPass: false }
+    this.#waits.add(wait)
+    this.#hasWaitEnded = false
+    node.slowPrograms().announceWait(wait, node.commandTime())
+    node.write()
+    if (this.#readers.size === 0) return wait
+
+    const hasPass = [...this.#readers.values()].some((one) => one.passCount < one.passesNeeded)
+    if (hasPass && node.slowPrograms().isInCircle(wait)) this.#letPass([wait])
+    // The last wait that had its turn is back, so it has not held the reader up.
+    else this.#letPass(this.#due.splice(0, 1))
+    if (this.#waits.size === 1) this.#arm()
+    return wait
+  }
+
+  endWait(wait: DrainWait): void {
+    this.#waits.delete(wait)
+    this.#hasWaitEnded = true
+    if (this.#waits.size === 0) this.#timer?.set(NEVER)
+  }
+
+  /** Whether a wait has lasted longer than any in a circle does. */
+  hasLongWait(now: number): boolean {
+    const [oldest] = this.#waits
+    return oldest !== undefined && now - oldest.beganAt > 2 * STANDSTILL_MS
+  }
+
+  /** Call it after each report of a peer. */
+  check(): void {
+    if (this.#readers.size === 0 && !this.#isReported) return
+    const node = this.#node
+    const slowPrograms = node.slowPrograms()
+    const now = node.clock.now()
+    const standing = [...this.#readers].filter(([, reader]) => now >= standstillAt(reader))
+    const waits = standing.length === 0 ? [] : [...this.#waits]
+
+    const mayName = standing.some(([, { passCount }]) => passCount === 0)
+    slowPrograms.reportAwaited(waits, mayName, node.commandTime())
+    this.#isReported = waits.length > 0
+    node.write()
+
+    const inCircle = waits.filter((wait) => !wait.mayPass && slowPrograms.isInCircle(wait))
+    if (inCircle.length > 0 && now >= this.#nextTurnsAt) {
+      this.#nextTurnsAt = now + STANDSTILL_MS
+      this.#due = inCircle
+      const isConcurrent = standing.some(([backlog]) => backlog.isConcurrent)
+      this.#letPass(this.#due.splice(0, isConcurrent ? inCircle.length : 1))
+    }
+    this.#arm()
+  }
+
+  #handleMove(): void {
+    this.#hasWaitEnded = false
+    this.#due = []
+    if (this.#isReported) this.check()
+  }
+
+  #letPass(waits: readonly DrainWait[]): void {
+    if (waits.length === 0) return
+    for (const wait of waits) wait.mayPass = true
+    for (const reader of this.#readers.values()) reader.passCount++
+    this.#node.settle()
+  }
+
+  /** The timer may fire early, because progress does not move it. */
+  #arm(): void {
+    if (this.#waits.size === 0 || this.#readers.size === 0) return
+    const { clock } = this.#node
+    const now = clock.now()
+    const times = [...[...this.#readers.values()].map(standstillAt), this.#nextTurnsAt]
+    this.#timer ??= clock.timer(() => this.check())
+    this.#timer.set(Math.min(now + STANDSTILL_MS, ...times.filter((at) => at > now)))
+  }
+}
+
+function standstillAt({ tookAt, paceMs }: Reader): number {
+  return tookAt + paceMs + STANDSTILL_MS
+}
