@@ -191,7 +191,7 @@ export class CheckedNodes {
       if (session.groups === NO_GROUPS) session.groups = new Set()
       ;(session.groups as Set<string>).add(event.group)
       // A peer that stops keeps its groups in its events, but is no longer a member.
-      if (event.group === STOPPING_GROUP)
+      if (session.groups.has(STOPPING_GROUP))
         for (const group of publicGroups(session.groups))
           (session.groups as Set<string>).delete(group)
     } else if (event.type === 'leave') {

@@ -30,6 +30,7 @@ export type Invariant =
   | 'I28'
   | 'I29'
   | 'I30'
+  | 'I31'
 
 /**
  * A record of the history as text. `cause` is the id of the record that caused it, or 0 if unknown.

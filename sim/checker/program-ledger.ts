@@ -1,5 +1,5 @@
 // Says which program has to get what, from the programs' own accounts of their work. The other
-// checks follow the nodes. This one knows only what a program does and is told. (I26 to I30)
+// checks follow the nodes. This one knows only what a program does and is told. (I26 to I31)
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
@@ -16,6 +16,8 @@ const AFTERMATH_MS = 60_000
 const JOIN_MS = 10
 /** Peers have the first value of a program after this time. */
 const VALUE_MS = 1_000
+/** A circle is found after a second. The rest is for the turns of a program's other waits. */
+const STANDSTILL_MS = 3_000
 /** On links that take longer, the handshakes with a peer do not fit into the search. */
 const TRAVEL_MS_MAX = 100
 
@@ -37,6 +39,10 @@ export class ProgramAccount {
   isCutShort = false
   /** Whether its stop has warned of messages without a confirmation. */
   isWarned = false
+  /** When it last handled a message. */
+  handledAt = -NEVER
+  /** The peers to which its reader has just sent, while it waits for them. */
+  awaited: readonly Uuid[] = []
   /** The messages since the last calm. */
   sent: Sent[] = []
   /** For each peer, the messages that its `exit` events have reported as lost. */
@@ -140,7 +146,29 @@ export class ProgramLedger {
     )
   }
 
-  handleMessage({ simulated: { uuid } }: ProgramAccount, number: number): void {
+  /** Checks that the reader of a program does not wait for a circle that stands still. */
+  checkStandstill(waiter: ProgramAccount): void {
+    if (waiter.awaited.length === 0) return
+    const known = [waiter, ...this.#knownBy(waiter)]
+    const circle = new Set([waiter])
+    for (const { awaited } of circle) {
+      for (const uuid of awaited) {
+        const next = known.find(({ simulated }) => simulated.uuid === uuid)
+        // A fault may explain the wait.
+        if (next === undefined) return
+        circle.add(next)
+      }
+    }
+
+    const stillMs = this.#clock.now - Math.max(...[...circle].map(({ handledAt }) => handledAt))
+    if (stillMs < STANDSTILL_MS) return
+    const expected = 'one of the programs that wait for each other to go on'
+    this.#report('I31', { node: waiter, expected, seen: `none has for ${Math.round(stillMs)} ms` })
+  }
+
+  handleMessage(reader: ProgramAccount, number: number): void {
+    const { uuid } = reader.simulated
+    reader.handledAt = this.#clock.now
     this.#handled.set(uuid, (this.#handled.get(uuid) ?? new Set()).add(number))
   }
 

@@ -9,6 +9,8 @@ import { Mailbox } from '../../protocol/peers/peer/mailbox.ts'
 import type { Invariant } from '../../sim/checker/findings.ts'
 import type { WorkloadName } from '../../sim/runs/workloads.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon-discovery.ts'
+import { Backlogs } from '../../src/node/events/backlogs.ts'
+import { Circles } from '../../src/node/events/circles.ts'
 import { EventStream } from '../../src/node/events/event-stream.ts'
 import { LateReaders } from '../../src/node/events/late-readers.ts'
 import { ListQueries } from '../../src/node/lists/list-queries.ts'
@@ -542,6 +544,18 @@ export const MUTANTS: readonly Mutant[] = [
         ended.add(self)
         return isFirst ? self.return() : original()
       }),
+  },
+  {
+    name: 'drops messages whose senders could not know better',
+    breaks: ['I27'],
+    workload: 'obvious',
+    make: () => wrap(Backlogs.prototype, 'isExcused', () => false),
+  },
+  {
+    name: 'breaks no circle',
+    breaks: ['I31'],
+    workload: 'obvious',
+    make: () => wrap(Circles.prototype, 'check', () => {}),
   },
   {
     name: 'lets no loop finish after a signal',

@@ -1,5 +1,6 @@
 // Draws how one obvious program is written. Each choice is a form that the guide shows.
 
+import type { LyreOptions } from '../../../src/node/options/options.ts'
 import type { Random } from '../../world/random.ts'
 
 export const GROUPS: readonly string[] = ['READINGS', 'COMMANDS']
@@ -20,10 +21,20 @@ export interface Habits {
   readonly group: string
   /** How long an async listener or a loop takes for a message. */
   readonly handleMs: number
+  /**
+   * Where its reader sends each message that has hops left, with the guide's loop. So programs form
+   * pipelines and circles.
+   */
+  readonly relay: 'none' | 'sender' | 'audience'
+  /** How often each of its own messages may be passed on. */
+  readonly hopCount: number
   /** The group to which it shouts. */
   readonly audience: string
   readonly bursts: readonly Burst[]
-  /** The `keepMs` of the value that it sets after each burst. Undefined if it sets none. */
+  /**
+   * The `keepMs` of the value that it sets after each burst, and at its end. Undefined if it sets
+   * none.
+   */
   readonly keepMs: number | undefined
   /** When it first looks at its peers and their values. Undefined if it never does. */
   readonly lookMs: number | undefined
@@ -33,14 +44,22 @@ export interface Habits {
   readonly end: 'stop' | 'signal'
 }
 
-export function drawHabits(random: Random): Habits {
+/**
+ * @param isBusy whether the run is meant to have readers that fall behind and wait for each other.
+ */
+export function drawHabits(random: Random, isBusy: boolean): Habits {
   const drawBurst = (_: unknown, index: number): Burst => ({
     pauseMs: index === 0 ? 0 : random.below(4_000),
-    count: random.chance(0.7) ? 1 : random.between(2, 60),
+    count: random.chance(isBusy ? 0.3 : 0.7) ? 1 : random.between(2, 60),
     bytes: random.chance(0.9) ? random.below(100) : random.below(5_000),
   })
 
+  const relay = random.chance(isBusy ? 0.8 : 0.2)
+    ? random.pick(['sender', 'audience'] as const)
+    : 'none'
   return {
+    relay,
+    hopCount: isBusy ? 2 : random.below(3),
     setUp: random.pick(['before', 'after'] as const),
     reader: random.pick(['none', 'listener', 'async-listener', 'loop', 'loop'] as const),
     group: random.pick(GROUPS),
@@ -49,7 +68,14 @@ export function drawHabits(random: Random): Habits {
     bursts: Array.from({ length: random.below(6) }, drawBurst),
     keepMs: random.pick([undefined, 0, 60_000]),
     lookMs: random.pick([undefined, 0.1, random.below(100), random.below(5_000)]),
-    restMs: random.chance(0.5) ? 0 : random.below(30_000),
-    end: random.pick(['stop', 'stop', 'signal'] as const),
+    restMs: relay === 'none' && random.chance(0.5) ? 0 : random.below(30_000),
+    // A signal ends a loop that waits for a second.
+    end: relay === 'none' && random.chance(0.5) ? 'signal' : 'stop',
   }
+}
+
+/** Small limits, at which a few messages make a reader fall behind. */
+export function drawLimits(random: Random): LyreOptions {
+  const eventsMax = random.pick([16, 16, 16, 100])
+  return { limits: { eventsMax, eventBytesMax: random.pick([2 ** 17, 2 ** 22]) } }
 }

@@ -1,17 +1,17 @@
 // One small program with default options, on one node. It tells the ledger what it does and gets.
 
-import type { Frames } from '../../../protocol/zre/zre.ts'
+import { NO_BYTES, type Uuid } from '../../../protocol/base/bytes.ts'
 import type { EventStream } from '../../../src/node/events/event-stream.ts'
-import { text } from '../../../src/node/events/events.ts'
+import { type ReceivedMessage, text } from '../../../src/node/events/events.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import { SIGNAL_STEPS } from '../../../src/node/node-internals.ts'
 import type { ProgramAccount, ProgramLedger } from '../../checker/program-ledger.ts'
 import type { Simulation } from '../../simulation.ts'
-import type { Burst, Habits } from './habits.ts'
+import { type Burst, GROUPS, type Habits } from './habits.ts'
 import { followState } from './late-view.ts'
 
-/** A paused process checks this often whether it may go on. */
-const PAUSED_MS = 100
+/** A process that waits checks this often whether it may go on. */
+const POLL_MS = 100
 /** After a signal, a process ends this long after its stop. */
 const EXIT_MS = 2_000
 
@@ -68,8 +68,10 @@ export class ObviousProgram {
       if (!this.#isActing) return false
       await this.#send(burst, index === 0)
     }
-    // A signal comes in a turn of its own.
-    if (restMs > 0 || end === 'signal') await this.#sleep(Math.max(1, restMs))
+    if (end === 'signal') await this.#awaitBusyMoment(restMs)
+    else if (restMs > 0) await this.#sleep(restMs)
+    if (this.#isActing) this.#around.ledger.checkStandstill(this.#account)
+    this.#setValue()
     return this.#isActing
   }
 
@@ -86,6 +88,13 @@ export class ObviousProgram {
       .stop()
       .then(() => this.#around.simulation.sleep(EXIT_MS))
       .then(() => stream?.return())
+  }
+
+  /** A signal does most harm while messages wait. It comes in a turn of its own. */
+  async #awaitBusyMoment(restMs: number): Promise<void> {
+    const endAt = this.#around.simulation.now + restMs
+    do await this.#sleep(POLL_MS)
+    while (this.#around.simulation.now < endAt && !this.#stream?.length)
   }
 
   get #isActing(): boolean {
@@ -121,8 +130,9 @@ export class ObviousProgram {
     lyre.on('shout', checkTime)
     if (this.#habits.lookMs === undefined) lyre.on('value', checkTime)
 
-    if (this.#habits.reader === 'listener') lyre.on('shout', ({ content }) => this.#note(content))
-    else lyre.on('shout', ({ content }) => this.#handle(content))
+    const isAsync = this.#habits.reader === 'async-listener'
+    for (const type of ['shout', 'whisper'] as const)
+      lyre.on(type, (event) => (isAsync ? this.#handle(event) : this.#note(event)))
   }
 
   async #loop(): Promise<void> {
@@ -134,9 +144,7 @@ export class ObviousProgram {
         this.#around.ledger.handleLateEvent(this.#account, 'a message that waited at the signal')
     })
 
-    for await (const event of stream) {
-      if (event.type === 'shout') await this.#handle(event.content)
-    }
+    for await (const event of stream) if ('content' in event) await this.#handle(event)
   }
 
   #look(): void {
@@ -149,29 +157,62 @@ export class ObviousProgram {
     followState(this.#lyre, (seen) => ledger.handleWrongState(this.#account, seen))
   }
 
-  async #handle(content: Frames): Promise<void> {
-    const { handleMs } = this.#habits
+  async #handle(message: ReceivedMessage): Promise<void> {
+    const { handleMs, relay } = this.#habits
     if (handleMs > 0) await this.#sleep(handleMs)
-    this.#note(content)
+    this.#note(message)
+
+    const [, [hopCount = 0] = [], load = NO_BYTES] = message.content
+    if (relay === 'none' || hopCount === 0 || !this.#isActing) return
+    this.#account.awaited = relay === 'audience' ? this.#members : [message.peer.uuid]
+    if (relay === 'audience') await this.#shout(hopCount - 1, load)
+    else await this.#answer(message.peer.uuid, hopCount - 1, load)
+    this.#account.awaited = []
   }
 
-  #note(content: Frames): void {
+  #note({ content }: ReceivedMessage): void {
     this.#around.ledger.handleMessage(this.#account, Number(text(content.slice(0, 1))))
   }
 
+  async #shout(hopCount: number, load: Uint8Array): Promise<void> {
+    const lyre = this.#lyre
+    const group = this.#habits.audience
+    const number = this.#around.ledger.addMessage(this.#account, this.#members)
+    lyre.shout(group, [String(number), Uint8Array.of(hopCount), load])
+    // The wait rejects if a fault stops the node.
+    if (lyre.congested({ group })) await lyre.drained({ group }).catch(() => {})
+  }
+
+  /** Only a peer in a group reads. */
+  async #answer(peer: Uuid, hopCount: number, load: Uint8Array): Promise<void> {
+    const lyre = this.#lyre
+    const isReading = GROUPS.some((group) =>
+      lyre.peersInGroup(group).some(({ uuid }) => uuid === peer),
+    )
+    if (!isReading) return
+    const number = this.#around.ledger.addMessage(this.#account, [peer])
+    lyre.whisper(peer, [String(number), Uint8Array.of(hopCount), load])
+    if (lyre.congested({ peer })) await lyre.drained({ peer }).catch(() => {})
+  }
+
+  get #members(): Uuid[] {
+    return this.#lyre.peersInGroup(this.#habits.audience).map(({ uuid }) => uuid)
+  }
+
   async #send({ count, bytes }: Burst, isFirst: boolean): Promise<void> {
+    const { ledger } = this.#around
+    const { audience, hopCount } = this.#habits
+
+    if (isFirst) ledger.checkFirstShout(this.#account, audience, this.#members)
+    for (let index = 0; index < count && this.#isActing; index++)
+      await this.#shout(hopCount, new Uint8Array(bytes))
+    this.#setValue()
+  }
+
+  #setValue(): void {
     const lyre = this.#lyre
     const { ledger } = this.#around
-    const { audience: group, keepMs } = this.#habits
-
-    for (let index = 0; index < count && this.#isActing; index++) {
-      const recipients = lyre.peersInGroup(group).map(({ uuid }) => uuid)
-      if (isFirst && index === 0) ledger.checkFirstShout(this.#account, group, recipients)
-      const number = ledger.addMessage(this.#account, recipients)
-      lyre.shout(group, [String(number), new Uint8Array(bytes)])
-      // The wait rejects if a fault stops the node.
-      if (lyre.congested({ group })) await lyre.drained({ group }).catch(() => {})
-    }
+    const { keepMs } = this.#habits
     if (keepMs === undefined || !this.#isActing) return
 
     const isAwaited = keepMs > 0 && !this.#account.isCutShort
@@ -183,6 +224,6 @@ export class ObviousProgram {
   async #sleep(ms: number): Promise<void> {
     const { simulation } = this.#around
     await simulation.sleep(ms)
-    while (this.#account.simulated.state === 'asleep') await simulation.sleep(PAUSED_MS)
+    while (this.#account.simulated.state === 'asleep') await simulation.sleep(POLL_MS)
   }
 }

@@ -7,7 +7,7 @@ import type { ProgramLedger } from '../../checker/program-ledger.ts'
 import type { Random } from '../../world/random.ts'
 import type { NodeSlot, RunNodes } from '../run-nodes.ts'
 import type { Workload } from '../workload.ts'
-import { drawHabits } from './habits.ts'
+import { drawHabits, drawLimits } from './habits.ts'
 import { ObviousProgram } from './obvious-program.ts'
 
 /** The longest time between two attempts to start a program on a free machine. */
@@ -20,6 +20,8 @@ export class ObviousPrograms implements Workload {
   readonly subnets: readonly string[] = ['lan']
   readonly hasShortQueues = false
   readonly #random: Random
+  /** Whether the readers of this run often fall behind. */
+  readonly #isBusy: boolean
   readonly #ledger: () => ProgramLedger
   readonly #programs = new WeakMap<Lyre, ObviousProgram>()
   #runNodes: RunNodes | undefined
@@ -28,11 +30,12 @@ export class ObviousPrograms implements Workload {
 
   constructor(random: Random, ledger: () => ProgramLedger) {
     this.#random = random
+    this.#isBusy = random.chance(0.4)
     this.#ledger = ledger
   }
 
   options(): LyreOptions {
-    return {}
+    return this.#isBusy ? drawLimits(this.#random) : {}
   }
 
   networkOf(): RunNetwork {
@@ -43,7 +46,7 @@ export class ObviousPrograms implements Workload {
     // The first node of each slot is replaced before it starts.
     if (this.#runNodes === undefined) return
 
-    const program = new ObviousProgram(lyre, drawHabits(this.#random), {
+    const program = new ObviousProgram(lyre, drawHabits(this.#random, this.#isBusy), {
       simulation: this.#runNodes.simulation,
       ledger: this.#ledger(),
       isActing: () => this.#cancelStart !== undefined,
