@@ -20,6 +20,7 @@ import {
 } from './entry.ts'
 import { KEYS_MAX, MERGE_FACTOR, TOTAL_BYTES_MAX } from './maps.ts'
 import { MerkleTree } from './merkle-tree.ts'
+import { OwnWrites } from './own-writes.ts'
 
 /** The least time between two searches for expired entries. */
 const SWEEP_MS = 250
@@ -72,6 +73,7 @@ export class EntryTable {
    * stranded.
    */
   readonly overtaken = new Set<string>()
+  readonly ownWrites = new OwnWrites()
   readonly #checker: EntryChecker
   readonly #entries = new Map<string, Entry>()
   /** By key, the highest counters of the entries that are stranded at peers. */
@@ -145,6 +147,7 @@ export class EntryTable {
 
   /** Adds an entry loaded from this node's disk. */
   restore(entry: Entry, now: number): void {
+    this.ownWrites.add(entry)
     const present = this.#entries.get(entry.key)
     if (present !== undefined && !this.#replaces(entry, present)) return
     if (entry.isChecked || this.#checker.isGenuine(entry)) this.#put(clamp(entry, now))
@@ -152,6 +155,7 @@ export class EntryTable {
 
   /** Applies a write by this node. A node with a disk has already saved it. */
   commit(entry: Entry): void {
+    this.ownWrites.add(entry)
     const present = this.#entries.get(entry.key)
     if (present === undefined || this.#replaces(entry, present)) this.#change(entry, true)
     else this.#compare(present, entry)
@@ -237,8 +241,8 @@ export class EntryTable {
   }
 
   /**
-   * Whether two writes have an unreported conflict: they differ, and the winner's writer may not
-   * have seen the loser.
+   * Whether two writes have an unreported conflict: they differ, and the winner's writer has not
+   * seen the loser.
    */
   #isConflict(kept: Entry, lost: Entry): boolean {
     const isSame = hasValue(lost)
@@ -246,7 +250,9 @@ export class EntryTable {
         kept.data === lost.data &&
         headOf(kept).expiresMs === headOf(lost).expiresMs
       : !hasValue(kept)
-    return !isSame && !this.#conflicts.has(writeIdOf(lost)) && hasSeen(kept, lost) !== true
+    if (isSame || this.#conflicts.has(writeIdOf(lost))) return false
+    // If the winner lists too few writers, they have probably seen a write that others had too.
+    return !(hasSeen(kept, lost) ?? !this.ownWrites.isUnconfirmed(lost))
   }
 
   #compare(kept: Entry, lost: Entry): void {

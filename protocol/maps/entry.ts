@@ -64,6 +64,8 @@ export interface Entry {
   expiresAt: number
   /** Whether this node has checked the signature. */
   isChecked: boolean
+  /** The number of this write among those of this node. Missing if another node wrote it. */
+  serial?: number
 }
 
 export function pack(bytes: Uint8Array): Packed {

@@ -23,12 +23,20 @@ export interface Reading {
   readonly now: number
 }
 
+/** The record with which each sync begins. */
+export interface Checkpoint extends Reading {
+  /** The serial number of this node's last write that another holder has confirmed. */
+  readonly confirmed?: number
+}
+
 /** The parsed content of a map file. It is read in steps, because a full map takes seconds. */
 export class ParsedMapFile {
   /** In the order of the file. */
   readonly entries: Entry[] = []
   /** The last clock reading in the file. */
   reading: Reading | undefined
+  /** The highest `confirmed` of its checkpoints. */
+  confirmed = 0
   /**
    * The number of places where fsynced data is missing. It starts at 1, because a file without any
    * seal is damaged.
@@ -69,7 +77,11 @@ export class ParsedMapFile {
     this.#end = record.end
     if (content === SEAL) this.damageCount = this.#gapCount
     else if ('key' in content) this.entries.push(content)
-    else this.reading = content
+    else {
+      const { confirmed = 0, ...reading } = content
+      this.reading = reading
+      this.confirmed = Math.max(this.confirmed, confirmed)
+    }
     return true
   }
 }
@@ -103,7 +115,7 @@ export function resume(last: Reading | undefined, bootId: string, uptimeMs: numb
 export function encodeBatch(
   file: string,
   offset: number,
-  { bootId, uptimeMs, now }: Reading,
+  { bootId, uptimeMs, now, confirmed }: Checkpoint,
   entries: Iterable<Entry>,
 ): Uint8Array {
   const records = new Writer()
@@ -113,9 +125,11 @@ export function encodeBatch(
     body.clear()
   }
   body.u8(CLOCK).bytes(fromHex(bootId)).u64(uptimeMs).u64(now)
+  if (confirmed) body.u64(confirmed)
   add()
   for (const entry of entries) {
     writeEntry(body.u8(entry.isChecked ? CHECKED_ENTRY : ENTRY), entry, 0)
+    if (entry.serial !== undefined) body.u64(entry.serial)
     add()
   }
   return records.finish()
@@ -126,17 +140,20 @@ export function encodeSeal(file: string, offset: number): Uint8Array {
   return writeRecord(new Writer(), file, offset, Uint8Array.of(SEAL)).finish()
 }
 
-function readRecord(hash: Hash, body: Uint8Array): Entry | Reading | typeof SEAL | undefined {
+function readRecord(hash: Hash, body: Uint8Array): Entry | Checkpoint | typeof SEAL | undefined {
   try {
     const reader = new Reader(body, RULE)
     const type = reader.u8()
     if (type === SEAL) return SEAL
     if (type === CLOCK) {
-      return { bootId: toHex(reader.bytes(BOOT_BYTES)), uptimeMs: reader.u64(), now: reader.u64() }
+      const bootId = toHex(reader.bytes(BOOT_BYTES))
+      const reading = { bootId, uptimeMs: reader.u64(), now: reader.u64() }
+      return reader.left === 0 ? reading : { ...reading, confirmed: reader.u64() }
     }
     if (type !== ENTRY && type !== CHECKED_ENTRY) return undefined
     const entry = readEntry(hash, body, reader, 0)
     entry.isChecked = type === CHECKED_ENTRY
+    if (reader.left > 0) entry.serial = reader.u64()
     return entry
   } catch (error) {
     if (error instanceof WireError) return undefined

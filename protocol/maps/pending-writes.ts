@@ -42,6 +42,7 @@ export class PendingWrites {
   readonly #writes = new Map<string, number>()
   #keys = 0
   #bytes = 0
+  #serial = 0
 
   constructor(table: EntryTable, run: string, sign: (digest: Uint8Array) => Uint8Array) {
     this.#table = table
@@ -70,6 +71,8 @@ export class PendingWrites {
     this.#writes.set(key, writes)
     const head = { ...metadata, run: this.run, deletes, writes, seen: before.seen }
     const entry = createEntry(this.#table.hash, { key, head, value }, now, this.#sign)
+    this.#serial = Math.max(this.#serial, this.#table.ownWrites.last) + 1
+    entry.serial = this.#serial
     this.#latest.set(key, entry)
     this.#growth.set(entry, { keys, bytes })
     this.#keys += keys

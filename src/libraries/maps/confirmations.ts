@@ -18,6 +18,8 @@ const LONG_MS = 60_000
 interface Round {
   readonly number: number
   readonly beganAt: number
+  /** The serial number of this node's last write when the round began. */
+  readonly serial: number
   /**
    * The names of the nodes that must confirm. If undefined, the first holder that confirms is
    * enough.
@@ -54,6 +56,10 @@ export class MapConfirmations {
     })
   }
 
+  get hasHolder(): boolean {
+    return this.#replica.holders().length > 0
+  }
+
   /** The names of the present holders, sorted. */
   holderNames(): string[] {
     return this.#holders()
@@ -82,6 +88,7 @@ export class MapConfirmations {
       round = {
         number: ++this.#number,
         beganAt: this.#context.clock.now(),
+        serial: this.#context.table.ownWrites.last,
         names: names && new Set(names),
         asked: new Set(),
         confirmed: new Set(),
@@ -109,6 +116,16 @@ export class MapConfirmations {
       if (this.#rounds.size === 0) this.#timer.clear()
       this.#reportLongWaits()
     }
+  }
+
+  /** The serial number of the last write that a present holder has confirmed in an open round. */
+  confirmedSerial(): number {
+    let confirmed = 0
+    for (const { number, serial } of this.#rounds) {
+      const isAnswered = this.#replica.holders().some((peer) => peer.confirmed >= number)
+      if (isAnswered) confirmed = Math.max(confirmed, serial)
+    }
+    return confirmed
   }
 
   /** Fetches the stranded entries of the present holders. */

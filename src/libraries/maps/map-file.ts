@@ -4,12 +4,12 @@
 import { concatenate } from '../../../protocol/base/bytes.ts'
 import type { Entry, Hash } from '../../../protocol/maps/entry.ts'
 import {
+  type Checkpoint,
   encodeBatch,
   encodeSeal,
   fileNameOf,
   isLaterFileOf,
   ParsedMapFile,
-  type Reading,
 } from '../../../protocol/maps/file-format.ts'
 import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
 
@@ -24,7 +24,7 @@ const DISK_FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 
 /** The data for one save of the map's file. */
 export interface Batch {
-  readonly reading: Reading
+  readonly checkpoint: Checkpoint
   readonly changed: readonly Entry[]
   /** Returns all entries of the map, including the changed ones. */
   readonly all: () => Iterable<Entry>
@@ -131,9 +131,9 @@ export class MapFile {
     }
   }
 
-  async #replace({ reading, all }: Batch): Promise<void> {
+  async #replace({ checkpoint, all }: Batch): Promise<void> {
     const { disk } = this.#lyre
-    const records = encodeBatch(this.#name, 0, reading, all())
+    const records = encodeBatch(this.#name, 0, checkpoint, all())
     const bytes = concatenate([records, encodeSeal(this.#name, records.length)])
     const path = disk.path.join(await this.#lyre.stateFolder(FOLDER), this.#name)
     await saveFile(disk, path, bytes)
@@ -145,13 +145,13 @@ export class MapFile {
    * Appends the changed entries.
    * @returns false if the file is missing, or its size was changed by somebody else.
    */
-  async #extend({ reading, changed }: Batch): Promise<boolean> {
+  async #extend({ checkpoint, changed }: Batch): Promise<boolean> {
     if (this.#end === undefined) return false
 
     const { disk } = this.#lyre
     const { path, bytes, tailBytes = 0 } = this.#end
     const offset = bytes - tailBytes
-    const records = encodeBatch(this.#name, offset, reading, changed)
+    const records = encodeBatch(this.#name, offset, checkpoint, changed)
     const seal = encodeSeal(this.#name, offset + records.length)
 
     try {

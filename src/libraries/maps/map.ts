@@ -39,6 +39,7 @@ import type {
 } from './types.ts'
 import { Edits } from './value-edits.ts'
 import { View } from './view.ts'
+import { WriteReceipts } from './write-receipts.ts'
 import { Writes } from './writes.ts'
 
 /**
@@ -56,6 +57,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   readonly #waiters: Waiters
   readonly #confirmations: MapConfirmations
   readonly #writes: Writes
+  readonly #receipts: WriteReceipts
   readonly #view: View
   readonly #edits: Edits
   readonly #remoteValidation: RemoteValidation
@@ -100,6 +102,9 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
     this.#driver = driver
     this.#confirmations = confirmations
     this.#writes = new Writes(context, { replica, driver, confirmations, file })
+    this.#receipts = new WriteReceipts(context, confirmations, () =>
+      this.#writes.saver?.handleConfirmed(),
+    )
     this.#view = view
     this.#edits = new Edits(context, view, settings.validators)
     this.#remoteValidation = new RemoteValidation(replica, driver, this.#waiters)
@@ -108,7 +113,8 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
       this.#waiters.reject(`the map ${name} was closed before other nodes answered`)
       return this.#writes.idle()
     })
-    scope.beforeStop(() => this.#writes.flush())
+    // Half of the time is left for the disk.
+    scope.beforeStop(({ timeoutMs }) => this.#finishWrites(timeoutMs / 2))
     scope.onStop('share', () => (scope.signal.aborted ? [] : this.#writes.share()))
     scope.onStop('exit', (exit) => this.#writes.handleExit(exit))
   }
@@ -265,11 +271,19 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
 
   close(): Promise<void> {
     const { scope } = this.#context
-    this.#closing ??= this.#writes.flush().then(() => {
+    this.#closing ??= this.#finishWrites().then(() => {
       scope.close()
       return scope.undone()
     })
     return this.#closing
+  }
+
+  async #finishWrites(timeoutMs?: number): Promise<void> {
+    if (this.#settings.isHolder) {
+      await this.#writes.idle()
+      await this.#receipts.beforeClose(timeoutMs)
+    }
+    await this.#writes.flush()
   }
 
   /**
@@ -323,6 +337,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
       this.#aheadTimer.clear()
       if (this.#isAhead) this.#setAhead(false)
     }
+    this.#receipts.handleSettled()
     this.#confirmations.ask()
     this.#waiters.settle()
   }

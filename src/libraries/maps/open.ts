@@ -96,6 +96,7 @@ async function load(
   const clock = new MapClock(lyre.clock, log?.reading)
   const table = new EntryTable(hash, accessControl)
   const now = clock.now()
+  table.ownWrites.confirm(log?.confirmed ?? 0)
   for (const [index, entry] of (log?.entries ?? []).entries()) {
     table.restore(entry, now)
     if ((index + 1) % SLICE_RECORDS === 0) await endSlice(scope)

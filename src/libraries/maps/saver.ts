@@ -30,6 +30,8 @@ export class Saver {
   /** The keys whose entries are not in the file yet. */
   #unsaved = new Set<string>()
   #savedCount = -1
+  /** The serial number of the last confirmed write, as the file has it. */
+  #savedConfirmed = 0
   /**
    * Whether the file must be rewritten, because it has a replaced entry that would win again if its
    * signer regained the right.
@@ -60,6 +62,12 @@ export class Saver {
     if (this.#retryMs === 0) this.#handlers.due()
   }
 
+  /** Another holder has confirmed writes of this node. */
+  handleConfirmed(): void {
+    // Deferred, so that the program's next write can take it along without a further fsync.
+    this.#context.scope.defer(() => this.#retryMs === 0 && this.#handlers.due())
+  }
+
   /**
    * Saves all unsaved changes, plus this node's new entries `own`. Calls must not overlap.
    * @throws the errors of the disk.
@@ -69,8 +77,9 @@ export class Saver {
     const { changeCount } = table
     const keys = this.#unsaved
     const mustReplace = this.#hasObsoleteWinner
-    const isIdle =
-      own.length + keys.size === 0 && this.isSaved && this.#retryMs === 0 && !table.canExpire
+    const { confirmed } = table.ownWrites
+    const hasNews = own.length + keys.size > 0 || !this.isSaved || confirmed > this.#savedConfirmed
+    const isIdle = !hasNews && this.#retryMs === 0 && !table.canExpire
 
     this.#unsaved = new Set()
     this.#hasObsoleteWinner = false
@@ -80,7 +89,7 @@ export class Saver {
       const saving = this.#file.save({
         mustReplace,
         isIdle,
-        reading: clock.reading(),
+        checkpoint: { ...clock.reading(), confirmed },
         changed: [...[...keys].flatMap((key) => table.get(key) ?? []), ...own],
         all: () => [...table.entries(), ...own],
         allBytes: own.reduce((sum, entry) => sum + sizeOf(entry), table.entryBytes),
@@ -97,6 +106,7 @@ export class Saver {
 
     this.#retryMs = 0
     this.#savedCount = changeCount
+    this.#savedConfirmed = confirmed
     reports.handleWritten()
     if (this.#unsaved.size > 0) this.#handlers.due()
     this.#timer.within(READING_MS)

@@ -113,8 +113,26 @@ t.test('a loser is a conflict once, unless its winner knew it (maps.md 2.4)', as
   t.same(copyWith(first, afterRuns(first, 8)).conflicts(), [])
   const second = entryOf('k', 'second', { writes: 2 })
   t.same(copyWith(second, afterRuns(first, 2)).conflicts(), [[1, 'second']])
-  t.same(copyWith(first, afterRuns(first, 9)).conflicts(), [[1, 'first']], 'it may not have')
 })
+
+t.test(
+  'beyond eight runs, only an unconfirmed own write is a conflict (maps.md 2.4)',
+  async (t) => {
+    const first = entryOf('k', 'first')
+    const later = afterRuns(first, 9)
+    t.same([copyWith(first, later).conflicts(), copyWith(later, first).conflicts()], [[], []])
+
+    const conflictsOfWriter = (confirmedCount) => {
+      const copy = new Copy()
+      copy.write('other', 0)
+      copy.write('k', 'own')
+      copy.table.ownWrites.confirm(confirmedCount)
+      copy.table.receive(later, 0)
+      return copy.conflicts()
+    }
+    t.same([0, 1, 2].map(conflictsOfWriter), [[[1, 'own']], [[1, 'own']], []])
+  },
+)
 
 t.test('a forged or forbidden entry is refused (maps.md 7.2)', async (t) => {
   const { table } = stranding()

@@ -141,7 +141,7 @@ function logOf(...parts) {
 
 t.test('a file has the name and the bytes of the vector (maps.md 9.1, 9.2)', async (t) => {
   const { entries, ...log } = logOf(FILE)
-  t.same(log, { reading: SAVED.reading, damageCount: 0, isWhole: true })
+  t.same(log, { reading: SAVED.reading, confirmed: 0, damageCount: 0, isWhole: true })
   t.same(
     entries.map(({ key, isChecked }) => [key, isChecked]),
     SAVED.entries,
@@ -154,6 +154,13 @@ t.test('a file has the name and the bytes of the vector (maps.md 9.1, 9.2)', asy
     files.filter((file) => isLaterFileOf('doors', file)),
     [later],
   )
+})
+
+t.test('a file says which entries are unconfirmed writes of its node (maps.md 9.5)', async (t) => {
+  const entries = [{ ...entryOf('own', 1, { expiresMs: 5 }), serial: 8 }, entryOf('other', 2)]
+  const first = encodeBatch(SAVED.name, 0, { ...SAVED.reading, confirmed: 7 }, entries)
+  const log = logOf(first, encodeBatch(SAVED.name, first.length, SAVED.reading, []))
+  t.same([log.confirmed, log.entries.map(({ serial }) => serial)], [7, [8, undefined]])
 })
 
 t.test('a changed byte is damage, and costs only its record (maps.md 9.3, 9.4)', async (t) => {
