@@ -13,17 +13,18 @@ import {
   hasSeen,
   hasValue,
   headOf,
+  isAlike,
   outranks,
   type Packed,
   sizeOf,
   valueBytesOf,
+  writeIdOf,
 } from './entry.ts'
+import { type Conflict, Losers, SWEEP_MS } from './losers.ts'
 import { KEYS_MAX, MERGE_FACTOR, TOTAL_BYTES_MAX } from './maps.ts'
 import { MerkleTree } from './merkle-tree.ts'
 import { OwnWrites } from './own-writes.ts'
 
-/** The least time between two searches for expired entries. */
-const SWEEP_MS = 250
 const CONFLICTS_MAX = 1_024
 
 /** Checks the signatures and permissions of entries against the list of devices. */
@@ -47,7 +48,8 @@ export type TableEvent =
       readonly isSaved: boolean
       readonly isLower: boolean
     }
-  | { readonly type: 'conflict'; readonly kept: Entry; readonly lost: Entry }
+  /** `isDropped`: the node has no room to keep the loser. */
+  | (Conflict & { readonly type: 'conflict'; readonly isDropped: boolean })
   | { readonly type: 'refusal'; readonly entry: Entry; readonly cause: Refusal }
 
 /** The version counters that a new write inherits from the entry that it replaces. */
@@ -74,6 +76,7 @@ export class EntryTable {
    */
   readonly overtaken = new Set<string>()
   readonly ownWrites = new OwnWrites()
+  readonly losers = new Losers()
   readonly #checker: EntryChecker
   readonly #entries = new Map<string, Entry>()
   /** By key, the highest counters of the entries that are stranded at peers. */
@@ -112,8 +115,9 @@ export class EntryTable {
     return this.#changeCount
   }
 
+  /** Whether an entry or a loser ends with time. */
   get canExpire(): boolean {
-    return this.#expiring.size > 0
+    return this.#expiring.size > 0 || this.losers.keyCount > 0
   }
 
   get(key: string): Entry | undefined {
@@ -122,6 +126,18 @@ export class EntryTable {
 
   entries(): Iterable<Entry> {
     return this.#entries.values()
+  }
+
+  /** The kept losers after a position, each with the entry that its key has now. */
+  *conflicts(after = 0): Iterable<Conflict & { readonly position: number }> {
+    for (const { entry: lost, position } of this.losers.all()) {
+      if (position > after) yield { kept: this.#entries.get(lost.key) as Entry, lost, position }
+    }
+  }
+
+  /** Whether an entry has a valid signature, and its signer may write its key. */
+  trusts(entry: Entry): boolean {
+    return this.#checker.isGenuine(entry) && this.#checker.allows(entry)
   }
 
   floorOf(key: string): Counters | undefined {
@@ -154,11 +170,11 @@ export class EntryTable {
   }
 
   /** Applies a write by this node. A node with a disk has already saved it. */
-  commit(entry: Entry): void {
+  commit(entry: Entry, now: number): void {
     this.ownWrites.add(entry)
     const present = this.#entries.get(entry.key)
-    if (present === undefined || this.#replaces(entry, present)) this.#change(entry, true)
-    else this.#compare(present, entry)
+    if (present === undefined || this.#replaces(entry, present)) this.#change(entry, true, now)
+    else this.#compare(present, entry, now)
   }
 
   /**
@@ -181,13 +197,13 @@ export class EntryTable {
       return hasSeen(present, entry) ? 'known' : 'blocked'
     }
     if (!isWinner) {
-      if (!isReview) this.#compare(present, entry)
+      if (!isReview) this.#compare(present, clamp(entry, now), now)
       return 'known'
     }
     const keys = Number(present === undefined)
     const bytes = valueBytesOf(entry) - valueBytesOf(present)
     if (this.excessOf(keys, bytes, MERGE_FACTOR) !== undefined) return this.#refuse(entry, 'full')
-    this.#change(clamp(entry, now), false)
+    this.#change(clamp(entry, now), false, now)
     return 'new'
   }
 
@@ -208,19 +224,20 @@ export class EntryTable {
 
   /** @returns whether an entry has expired. */
   handleTimeout(now: number): boolean {
+    this.losers.handleTimeout(now)
     if (now < this.#sweepAt) return false
     const before = this.#changeCount
     let nextAt = NEVER
     for (const entry of this.#expiring) {
       if (entry.expiresAt > now) nextAt = Math.min(nextAt, entry.expiresAt)
-      else this.#change(expiredFormOf(this.hash, entry), false)
+      else this.#change(expiredFormOf(this.hash, entry), false, now)
     }
     this.#sweepAt = Math.max(nextAt, now + SWEEP_MS)
     return this.#changeCount > before
   }
 
   pollTimeout(): number {
-    return this.#sweepAt
+    return Math.min(this.#sweepAt, this.losers.pollTimeout())
   }
 
   /** What has happened since the last call. */
@@ -245,17 +262,12 @@ export class EntryTable {
    * seen the loser.
    */
   #isConflict(kept: Entry, lost: Entry): boolean {
-    const isSame = hasValue(lost)
-      ? hasValue(kept) &&
-        kept.data === lost.data &&
-        headOf(kept).expiresMs === headOf(lost).expiresMs
-      : !hasValue(kept)
-    if (isSame || this.#conflicts.has(writeIdOf(lost))) return false
+    if (isAlike(kept, lost) || this.#conflicts.has(writeIdOf(lost))) return false
     // If the winner lists too few writers, they have probably seen a write that others had too.
     return !(hasSeen(kept, lost) ?? !this.ownWrites.isUnconfirmed(lost))
   }
 
-  #compare(kept: Entry, lost: Entry): void {
+  #compare(kept: Entry, lost: Entry, now: number): void {
     // Report the conflict even if the losing entry is stranded (unauthorized), because a review may
     // have re-signed an older value.
     if (
@@ -264,7 +276,9 @@ export class EntryTable {
     )
       return
     this.#conflicts.set(writeIdOf(lost), true)
-    this.#events.push({ type: 'conflict', kept, lost })
+    const isDropped = !this.losers.add(lost, now)
+    this.#changeCount++
+    this.#events.push({ type: 'conflict', kept, lost, isDropped })
   }
 
   #refuse(entry: Entry, cause: Refusal): Refusal {
@@ -272,9 +286,12 @@ export class EntryTable {
     return cause
   }
 
-  #change(entry: Entry, isSaved: boolean): void {
+  #change(entry: Entry, isSaved: boolean, now: number): void {
     const present = this.#entries.get(entry.key)
-    if (present !== undefined) this.#compare(entry, present)
+    if (present !== undefined) {
+      this.losers.handleChange(entry, present)
+      this.#compare(entry, present, now)
+    }
     this.#put(entry)
     if (!isSaved) this.#changeCount++
     const isLower = present !== undefined && outranks(present, entry)
@@ -297,14 +314,6 @@ export class EntryTable {
     this.#expiring.add(entry)
     this.#sweepAt = Math.min(this.#sweepAt, entry.expiresAt)
   }
-}
-
-/**
- * The id of a write, which is the same for a value and for the tombstone that replaces it on
- * expiry.
- */
-function writeIdOf({ id }: Entry): Packed {
-  return id.slice(0, -1)
 }
 
 /** Caps the remaining TTL, so that a relaying node cannot extend what the writer has set. */

@@ -92,6 +92,10 @@ export function hasValue(entry: Entry | undefined): boolean {
   return entry?.form === VALUE
 }
 
+export function hasExpired(entry: Entry): boolean {
+  return entry.form === EXPIRED
+}
+
 /** The size that counts for the limits: that of the JSON text, or of the bytes. */
 export function valueBytesOf(entry: Entry | undefined): number {
   return entry?.form === VALUE ? entry.data.length - 1 : 0
@@ -216,6 +220,20 @@ export function hasSeen(entry: Entry, other: Entry): boolean | undefined {
   if (listed !== undefined) return listed.writes >= earlier.writes
   const isCutOff = seen.length === SEEN_MAX && seen.every((write) => write.writes > earlier.writes)
   return isCutOff ? undefined : false
+}
+
+/** Whether two entries leave a key in the same state, so that neither loses anything. */
+export function isAlike(entry: Entry, other: Entry): boolean {
+  if (!hasValue(entry) || !hasValue(other)) return hasValue(entry) === hasValue(other)
+  return entry.data === other.data && headOf(entry).expiresMs === headOf(other).expiresMs
+}
+
+/**
+ * The id of a write, which is the same for a value and for the tombstone that replaces it on
+ * expiry.
+ */
+export function writeIdOf({ id }: Entry): Packed {
+  return id.slice(0, -1)
 }
 
 function fitsKey(key: string): boolean {

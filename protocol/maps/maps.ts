@@ -17,6 +17,7 @@ import {
   VALUE_BYTES_MAX,
   writeEntry,
 } from './entry.ts'
+import type { Conflict } from './losers.ts'
 import { BRANCHES, LEAF_LEVEL, TREE_HASH_BYTES } from './merkle-tree.ts'
 
 /** The channel of a map is this and its name. */
@@ -47,6 +48,7 @@ const OPEN = 2
 const REPLY = 4
 /** A bit of each STATE. Some peers send a CHECK only to nodes that set it. */
 const CHECKS = 8
+const KEEPS_LOSERS = 16
 const TYPES = [
   'state',
   'push',
@@ -59,6 +61,8 @@ const TYPES = [
   'confirmed',
   'check',
   'checked',
+  'conflicts',
+  'losers',
 ] as const
 
 /** The first bytes of a uuid. Messages list peers in this short form. */
@@ -106,6 +110,19 @@ export interface Objection {
   readonly reason: string
 }
 
+/** Asks a holder for the losers that it keeps after a position in its list. */
+export interface ConflictsRequest extends Numbered {
+  readonly type: 'conflicts'
+  readonly position: number
+}
+
+export interface LosersAnswer extends Numbered {
+  readonly type: 'losers'
+  /** Where the next request goes on, or 0 if there are no more. */
+  readonly position: number
+  readonly conflicts: readonly Conflict[]
+}
+
 export type MapMessage =
   | {
       readonly type: 'state'
@@ -115,6 +132,8 @@ export type MapMessage =
       readonly isOpen: boolean
       /** Whether this STATE is a reply to a STATE whose root hash differed. */
       readonly isReply?: boolean
+      /** Whether the sender answers a request for its conflicts. */
+      readonly keepsLosers?: boolean
       readonly root: Packed
       /** The root hash of its stranded (unauthorized) entries, if it has any. */
       readonly stranded?: Packed
@@ -123,6 +142,8 @@ export type MapMessage =
   | (Numbered & { readonly type: 'confirm' | 'confirmed'; readonly root: Packed })
   | (Numbered & { readonly type: 'check'; readonly proposals: readonly Proposal[] })
   | (Numbered & { readonly type: 'checked'; readonly objection?: Objection })
+  | ConflictsRequest
+  | LosersAnswer
   | Request
   | Answer
 
@@ -147,10 +168,12 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
   const writeAll = (parts: readonly Packed[]) => writer.bytes(unpack(parts.join('')))
 
   if ('number' in message) writer.u64(message.number)
+  if ('position' in message) writer.u64(message.position)
   if ('isStranded' in message) writer.u8(Number(message.isStranded))
   if (message.type === 'state') {
-    const { isHolder, isOpen, isReply } = message
-    writer.u8((isHolder ? HOLDER : 0) | (isOpen ? OPEN : 0) | (isReply ? REPLY : 0) | CHECKS)
+    const { isHolder, isOpen, isReply, keepsLosers } = message
+    const flags = (isHolder ? HOLDER : 0) | (isOpen ? OPEN : 0) | (isReply ? REPLY : 0)
+    writer.u8(flags | CHECKS | (keepsLosers ? KEEPS_LOSERS : 0))
   }
 
   if ('root' in message) writeAll([message.root])
@@ -166,6 +189,11 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
     for (const index of message.indexes) writer.u16(index)
   } else if (message.type === 'ids') {
     for (const ids of message.leaves) writer.u32(ids.length).bytes(unpack(ids.join('')))
+  } else if (message.type === 'losers') {
+    for (const { kept, lost } of message.conflicts) {
+      writeEntry(writer, kept, now)
+      writeEntry(writer, lost, now)
+    }
   } else if (message.type === 'check') {
     for (const { key, data } of message.proposals) writer.text1(key).u32(data.length).bytes(data)
   } else if (message.type === 'checked' && message.objection !== undefined) {
@@ -211,6 +239,7 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
       isOpen: (flags & OPEN) > 0,
       root: readHash(),
       ...((flags & REPLY) > 0 && { isReply: true }),
+      ...((flags & KEEPS_LOSERS) > 0 && { keepsLosers: true }),
     }
     return reader.left === 0 ? state : { ...state, stranded: readHash() }
   }
@@ -225,6 +254,11 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
     case 'checked':
       if (reader.left === 0) return { type, number }
       return { type, number, objection: { key: reader.text1(), reason: reader.text1() } }
+
+    case 'conflicts':
+      return { type, number, position: reader.u64() }
+    case 'losers':
+      return { type, number, position: reader.u64(), conflicts: pairsOf(entries()) }
 
     case 'hashes':
       return {
@@ -260,6 +294,15 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
       return { type, number, isStranded, level, indexes }
     }
   }
+}
+
+function pairsOf(entries: readonly Entry[]): Conflict[] {
+  return entries.flatMap((kept, index) => {
+    if (index % 2 === 1) return []
+    const lost = entries[index + 1]
+    if (lost?.key !== kept.key) throw new WireError(RULE, 'a winner without a loser of its key')
+    return { kept, lost }
+  })
 }
 
 function readProposal(reader: Reader): Proposal {

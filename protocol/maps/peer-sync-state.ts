@@ -1,6 +1,7 @@
 // What a node knows of one peer that has the same map open.
 
 import type { Uuid } from '../base/bytes.ts'
+import type { ConflictFetch } from './conflict-fetch.ts'
 import type { Packed } from './entry.ts'
 import type { Objection } from './maps.ts'
 
@@ -35,6 +36,9 @@ export class PeerSyncState {
   /** Undefined until its first STATE. */
   isHolder: boolean | undefined
   isOpen = false
+  keepsLosers = false
+  /** The fetch of its conflicts that is under way. */
+  conflictFetch: ConflictFetch | undefined
   reported: Reported = { root: undefined, asked: 0, answered: 0 }
   /** Its root hash at the last completed sync. */
   pulledRoot: Packed | undefined

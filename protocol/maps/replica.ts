@@ -7,6 +7,7 @@ import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import type { Frames } from '../zre/zre.ts'
 import { AntiEntropy, ROUND_MIN_MS } from './anti-entropy.ts'
+import { ConflictFetch, losersOf } from './conflict-fetch.ts'
 import { type Entry, type Packed, sizeOf } from './entry.ts'
 import type { EntryTable } from './entry-table.ts'
 import {
@@ -237,7 +238,7 @@ export class Replica {
   /** Applies and sends the writes of this node. A holder has saved them before. */
   publish(entries: readonly Entry[], now: number): void {
     this.#now = now
-    for (const entry of entries) this.#table.commit(entry)
+    for (const entry of entries) this.#table.commit(entry, now)
     const to = [...this.#peers.keys()]
     const kept = entries.filter((entry) => this.#table.get(entry.key) === entry)
     for (const piece of to.length === 0 ? [] : piecesOf(kept, sizeOf)) {
@@ -279,6 +280,18 @@ export class Replica {
     this.#advance()
   }
 
+  /** Asks the holders for the conflicts that they keep. A later call ends the earlier fetches. */
+  fetchConflicts(): Map<Uuid, ConflictFetch> {
+    const fetches = new Map<Uuid, ConflictFetch>()
+    for (const peer of this.#peers.values()) {
+      if (!peer.keepsLosers) continue
+      peer.conflictFetch = new ConflictFetch(this.#table, ++this.#number)
+      fetches.set(peer.uuid, peer.conflictFetch)
+      this.#requestConflicts(peer)
+    }
+    return fetches
+  }
+
   /** What has to be sent since the last call. */
   takeOutgoing(): Outgoing[] {
     const outgoing = this.#outgoing
@@ -297,6 +310,7 @@ export class Replica {
       case 'state':
         peer.isHolder = message.isHolder
         peer.isOpen = message.isOpen
+        peer.keepsLosers = message.keepsLosers === true
         // Skip a peer that is still catching up: it sends another STATE when it is done, and little
         // differs by then.
         if (!message.isHolder || (this.#isOpen && !message.isOpen)) return
@@ -333,6 +347,14 @@ export class Replica {
         peer.handleVerdict(message.number, message.objection)
         break
 
+      case 'conflicts':
+        this.#send([peer.uuid], losersOf(this.#table, message))
+        break
+
+      case 'losers':
+        if (peer.conflictFetch?.handleAnswer(message)) this.#requestConflicts(peer)
+        break
+
       case 'compare':
       case 'get': {
         const tree = message.isStranded ? this.#table.stranded : this.#table.allowed
@@ -346,6 +368,12 @@ export class Replica {
       default:
         this.#handleAnswer(peer, message)
     }
+  }
+
+  #requestConflicts(peer: PeerSyncState): void {
+    const request = peer.conflictFetch?.request
+    if (request === undefined) peer.conflictFetch = undefined
+    else this.#send([peer.uuid], request)
   }
 
   #firstObjection(proposals: readonly Proposal[]): Objection | undefined {
@@ -563,6 +591,7 @@ export class Replica {
       isHolder,
       isOpen,
       isReply,
+      keepsLosers: isHolder,
       root,
       ...(stranded !== EMPTY && { stranded }),
     })

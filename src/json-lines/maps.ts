@@ -197,8 +197,12 @@ export function valueOfEntry({ value, isBytes }: Pick<ChangeFields, 'value' | 'i
  * @param time milliseconds since the epoch.
  */
 export function conflictToJson(map: string, conflict: MapConflict, time: number): JsonLine {
-  const { key, kept, lost } = conflict
-  return { event: 'conflict', time, map, key, kept: entryToJson(kept), lost: entryToJson(lost) }
+  return { event: 'conflict', time, map, ...sidesToJson(conflict) }
+}
+
+/** Both sides of a conflict as JSON. */
+export function sidesToJson({ key, kept, lost }: MapConflict): MapConflict {
+  return { key, kept: entryToJson(kept), lost: entryToJson(lost) }
 }
 
 /** Why a command of a map has failed. */

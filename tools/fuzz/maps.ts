@@ -99,6 +99,7 @@ class MapsTrial implements Trial {
     if (kind === 0) replica.handleExit(peer, this.#now)
     else if (kind === 1) replica.handleEnter(peer)
     else if (kind === 2) replica.handleSaved(this.#table.changeCount)
+    else if (kind === 3 && random.once(2)) replica.fetchConflicts()
     else if (kind === 3) replica.review(this.#now)
     else if (kind === 4) this.#write(random)
     else if (kind === 5) {
@@ -143,11 +144,24 @@ class MapsTrial implements Trial {
     const { root } = this.#theirs.allowed
     const asked = { number: random.below(4), isStranded: random.once(2) }
     return random.pick<MapMessage>([
-      { type: 'state', isHolder: !random.once(8), isOpen: !random.once(4), root },
+      {
+        type: 'state',
+        isHolder: !random.once(8),
+        isOpen: !random.once(4),
+        keepsLosers: true,
+        root,
+      },
       { type: 'push', peers: ['aaaaaaaa'], entries: [entry] },
       { type: random.pick(['confirm', 'confirmed'] as const), number: asked.number, root },
       { type: 'compare', ...asked, level: random.below(4), indexes: [0] },
       { type: 'get', ...asked, slots: [entry.id.slice(0, 4)] },
+      { type: 'conflicts', number: asked.number, position: random.below(4) },
+      {
+        type: 'losers',
+        number: asked.number,
+        position: random.below(4),
+        conflicts: [{ kept: entry, lost: entryOf(random) }],
+      },
     ])
   }
 

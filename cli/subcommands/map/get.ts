@@ -11,6 +11,7 @@ import { parseText } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { createFlag, type Subcommand } from '../../shared/subcommand.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
+import { printConflicts } from './conflicts.ts'
 import { tableOfEntries } from './entry-table.ts'
 import {
   PREFIX,
@@ -24,6 +25,7 @@ import {
 /** The flags of `lyre map get`. */
 interface GetSettings extends SearchSettings {
   readonly watch?: true
+  readonly conflicts?: true
 }
 
 /** How often --watch checks whether a holder of the map is online. */
@@ -36,6 +38,11 @@ export function declareGet(subcommand: Subcommand): void {
     .argument('<map>', 'the name of the map', parseText)
     .argument('[key]', 'a key, or a pattern in which * stands for any text', parseText)
     .addOption(createFlag('--watch', 'print each entry and then each change, until Ctrl-C', PREFIX))
+    .addOption(
+      createFlag('--conflicts', 'print the values that have lost a conflict', PREFIX).conflicts(
+        'watch',
+      ),
+    )
   withSearch(subcommand).addHelpText(
     'after',
     `
@@ -46,7 +53,8 @@ lyre map import and lyre map set read the output of --json back.
 Examples:
   lyre map get doors
   lyre map get doors limit
-  lyre map get doors "card/*" --watch`,
+  lyre map get doors "card/*" --watch
+  lyre map get doors --conflicts`,
   )
   subcommand.setAction(get)
 }
@@ -54,6 +62,11 @@ Examples:
 function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'): Promise<number> {
   return visitMaps(withoutState(settings), io, async (context) => {
     const { output, print, printJson, warn, printError } = context
+    if (settings.conflicts) {
+      const reached = await reachMap(context, name, settings.wait)
+      return printConflicts(context, reached, pattern, settings.json === true)
+    }
+
     // Holders answer in order, so their descriptions arrive before their entries.
     const descriptions =
       settings.json || settings.watch ? undefined : watchDescriptions(context.lyre)

@@ -11,6 +11,7 @@ import {
   isLaterFileOf,
   ParsedMapFile,
 } from '../../../protocol/maps/file-format.ts'
+import { loserFileNameOf } from '../../../protocol/maps/loser-file-format.ts'
 import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
 
 /** The subfolder of the state folder that holds the files of maps. */
@@ -34,6 +35,13 @@ export interface Batch {
   readonly mustReplace: boolean
   /** Whether there is nothing to write, unless somebody has removed or changed the file. */
   readonly isIdle: boolean
+}
+
+/** What the state folder has of a map. */
+export interface StoredMap {
+  readonly log?: ParsedMapFile | undefined
+  /** The content of the file with the losers of conflicts. */
+  readonly losers?: Uint8Array | undefined
 }
 
 /** The file of one map. Calls of its methods must not overlap. */
@@ -61,21 +69,17 @@ export class MapFile {
 
   /**
    * @param claim called with the path of the maps folder before the file is read.
-   * @returns undefined if there is no file.
    * @throws UsageError if a later Lyre wrote the file; any read error, because a new file would
    *   otherwise replace the unreadable one.
    */
-  async read(
-    hash: Hash,
-    claim: (folder: string) => Promise<void>,
-  ): Promise<ParsedMapFile | undefined> {
+  async read(hash: Hash, claim: (folder: string) => Promise<void>): Promise<StoredMap> {
     const { disk } = this.#lyre
     const folder = await this.#lyre.stateFolder(FOLDER).catch((error: unknown) => {
       // A full or read-only disk cannot make the folder, so there is no file.
       if (DISK_FULL.has(codeOf(error)) || codeOf(error) === 'EROFS') return undefined
       throw error
     })
-    if (folder === undefined) return undefined
+    if (folder === undefined) return {}
     await claim(folder)
     const files = await disk.readdir(folder)
     const later = files.find((file) => isLaterFileOf(this.#map, file))
@@ -83,11 +87,15 @@ export class MapFile {
       const path = disk.path.join(folder, later)
       throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
     }
-    if (!files.includes(this.#name)) return undefined
+
+    const loserName = loserFileNameOf(this.#map)
+    const hasLosers = files.includes(loserName)
+    const losers = hasLosers ? await disk.readFile(disk.path.join(folder, loserName)) : undefined
+    if (!files.includes(this.#name)) return { losers }
     const path = disk.path.join(folder, this.#name)
     const bytes = await disk.readFile(path)
     this.#end = { path, bytes: bytes.length }
-    return new ParsedMapFile(hash, this.#name, bytes)
+    return { log: new ParsedMapFile(hash, this.#name, bytes), losers }
   }
 
   /**

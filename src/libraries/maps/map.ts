@@ -20,14 +20,16 @@ import {
   warnOfMqttPattern,
 } from '../kit.ts'
 import { MapConfirmations } from './confirmations.ts'
+import { ConflictLookup } from './conflict-lookup.ts'
 import type { MapContext } from './context.ts'
 import { groupOfMap, peersOf } from './list.ts'
-import type { MapFile } from './map-file.ts'
 import { checkKey, checkPattern, limitsOf, type MapSettings, nodesOf } from './options.ts'
 import { RemoteValidation } from './remote-validation.ts'
 import { ReplicaDriver } from './replica-driver.ts'
+import type { MapFiles } from './saver.ts'
 import type {
   MapCheck,
+  MapConflict,
   MapEntry,
   MapEvents,
   MapSetOptions,
@@ -61,6 +63,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   readonly #view: View
   readonly #edits: Edits
   readonly #remoteValidation: RemoteValidation
+  readonly #conflictLookup: ConflictLookup
   /**
    * The conflicts found while opening, as [winner, loser]. open() emits them at its end, and sets
    * this to undefined.
@@ -71,7 +74,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   readonly #aheadTimer: ResettableTimer
   #closing: Promise<void> | undefined
 
-  constructor(context: MapContext, settings: MapSettings, file: MapFile | undefined) {
+  constructor(context: MapContext, settings: MapSettings, files: MapFiles | undefined) {
     super(context.scope.lyre, 'a map', { conflict: true })
     const { scope, table, clock, name } = context
     const { lyre } = scope
@@ -101,13 +104,14 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
     this.#replica = replica
     this.#driver = driver
     this.#confirmations = confirmations
-    this.#writes = new Writes(context, { replica, driver, confirmations, file })
+    this.#writes = new Writes(context, { replica, driver, confirmations, files })
     this.#receipts = new WriteReceipts(context, confirmations, () =>
-      this.#writes.saver?.handleConfirmed(),
+      this.#writes.saver?.handleNews(),
     )
     this.#view = view
     this.#edits = new Edits(context, view, settings.validators)
     this.#remoteValidation = new RemoteValidation(replica, driver, this.#waiters)
+    this.#conflictLookup = new ConflictLookup(context, replica, driver, this.#waiters)
 
     scope.own(() => {
       this.#waiters.reject(`the map ${name} was closed before other nodes answered`)
@@ -253,6 +257,14 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
     return this.#view.review()
   }
 
+  async conflicts(options: MapWaitOptions = {}): Promise<MapConflict[]> {
+    this.#checkOpen()
+    refuseUnknownOptions('conflicts()', options, { timeoutMs: true, signal: true })
+    const conflicts = await this.#conflictLookup.run(limitsOf(options))
+    this.#checkOpen()
+    return this.#view.conflicts(conflicts)
+  }
+
   status(): MapStatus {
     const { table, scope } = this.#context
     let keys = 0
@@ -303,7 +315,8 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   #handleEvent(event: TableEvent, from: string | undefined): void {
     const { reports } = this.#context
     if (event.type === 'refusal') reports.handleRefusal(event.cause, event.entry.key, from)
-    else if (event.type === 'conflict') this.#handleConflict(event.kept, event.lost)
+    else if (event.type === 'conflict')
+      this.#handleConflict(event.kept, event.lost, event.isDropped)
     else {
       if (!event.isSaved || event.isLower)
         this.#writes.saver?.handleChange(event.entry.key, event.isLower)
@@ -311,10 +324,12 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
     }
   }
 
-  #handleConflict(winner: Entry, loser: Entry): void {
+  #handleConflict(winner: Entry, loser: Entry, isDropped: boolean): void {
     this.#writes.handleConflict(loser)
+    this.#writes.saver?.handleNews()
     const isSure = hasSeen(winner, loser) === false
-    this.#context.reports.handleConflict(this.#view.conflictOf(winner, loser), isSure)
+    const conflict = this.#view.conflictOf(winner, loser)
+    this.#context.reports.handleConflict(conflict, { isSure, isDropped })
     if (!this.#view.isShown(winner)) return
     if (this.#early === undefined) this.#emitConflict(winner, loser)
     else this.#early.push([winner, loser])
@@ -330,6 +345,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
       reports.handleStranded(table.stranded.size)
       reports.handleOvertaken(table.overtaken)
     }
+    reports.handleLosers(table.losers)
     reports.handleSize(this.#replica.isFull ? 'refusing' : table.excessOf(1, 1))
     if (this.#replica.isAhead) {
       if (!this.#isAhead) this.#aheadTimer.within(AHEAD_MS)

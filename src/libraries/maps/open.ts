@@ -9,6 +9,7 @@ import { MapAccessControl } from './access-control.ts'
 import { MapClock } from './clock.ts'
 import { describeMap } from './description.ts'
 import { EarlyChannel } from './early-channel.ts'
+import { LoserFile } from './loser-file.ts'
 import { OpenMap } from './map.ts'
 import { MapFile } from './map-file.ts'
 import { NetworkQuarantine } from './network-quarantine.ts'
@@ -85,7 +86,7 @@ async function load(
   const file = settings.isHolder ? new MapFile(lyre, name) : undefined
   const claim = (path: string): Promise<void> =>
     new NetworkQuarantine(lyre.disk, hash, path, name).claim(scope, reports)
-  const log = file && (await reports.watchDisk().watch(file.read(hash, claim)))
+  const { log, losers } = file ? await reports.watchDisk().watch(file.read(hash, claim)) : {}
   scope.signal.throwIfAborted()
   for (let count = 1; log?.advance(); count++) {
     if (count % SLICE_RECORDS === 0) await endSlice(scope)
@@ -103,12 +104,20 @@ async function load(
   }
   if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
 
+  const loserFile = new LoserFile(lyre, name, table)
+  if (losers !== undefined) {
+    let count = 0
+    const step = () => ++count % SLICE_RECORDS === 0 && endSlice(scope)
+    const damageCount = await loserFile.restore(losers, now, step)
+    if (damageCount > 0) reports.handleDamagedLosers(damageCount)
+  }
+
   const run = toHex(lyre.randomBytes(RUN_BYTES))
   const pendingWrites = new PendingWrites(table, run, (digest) => accessControl.sign(digest))
   return new OpenMap(
     { scope, name, table, pendingWrites, clock, accessControl, reports, earlyChannel },
     settings,
-    file,
+    file && { entries: file, losers: loserFile },
   )
 }
 

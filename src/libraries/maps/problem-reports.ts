@@ -1,7 +1,9 @@
 // The warnings and problems of one map.
 
+import { utf8 } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Refusal } from '../../../protocol/maps/entry-table.ts'
+import type { Losers } from '../../../protocol/maps/losers.ts'
 import { KEYS_MAX, TOTAL_BYTES_MAX } from '../../../protocol/maps/maps.ts'
 import { quoted, type Scope, type StallDetector } from '../kit.ts'
 import type { MapConflict } from './types.ts'
@@ -12,6 +14,11 @@ export const LIMITS = {
   bytes: `${TOTAL_BYTES_MAX / 2 ** 20} MiB of values: delete some`,
 } as const
 
+/** The text of a problem has room for about this many bytes of keys. */
+const KEY_LIST_BYTES = 500
+/** The most problems for the conflicts of one map, so that others still fit into a status. */
+const KEY_LISTS_MAX = 8
+
 export class MapReports {
   readonly #scope: Scope
   readonly #name: string
@@ -19,6 +26,7 @@ export class MapReports {
   readonly #invalid = new Set<string>()
   #strandedCount = 0
   #overtakenCount = 0
+  #loserChangeCount = 0
   #fullness: keyof typeof LIMITS | 'refusing' | undefined
 
   constructor(scope: Scope, name: string) {
@@ -132,17 +140,43 @@ export class MapReports {
     this.#scope.lose('map-damaged', count, () => text, { subject: this.#name, severity: 'warning' })
   }
 
+  handleDamagedLosers(count: number): void {
+    const text = `the file with the conflicts of the map ${this.#name} was damaged, so some lost values cannot be read: check the disk`
+    this.#scope.emitWarning('map-damaged', text)
+    this.#scope.lose('map-damaged', count, () => text, this.#aboutLoss('conflicts'))
+  }
+
   /**
-   * Reports a lost write.
+   * Reports a write that has lost.
    * @param isSure false if the key was written too often to tell whether the writes were
    *   concurrent.
+   * @param isDropped whether this node has no room to keep the lost value.
    */
-  handleConflict({ key, kept, lost }: MapConflict, isSure: boolean): void {
-    const text = isSure
-      ? `${kept.writer} and ${lost.writer} changed ${key} in the map ${this.#name} without knowing of each other, and the change of ${lost.writer} is lost: check the key`
-      : `${key} in the map ${this.#name} has had many writers since ${lost.writer} changed it, and they may not have known that change: check the key`
+  handleConflict(
+    { key, kept, lost }: MapConflict,
+    { isSure, isDropped }: { readonly isSure: boolean; readonly isDropped: boolean },
+  ): void {
+    const what = isSure
+      ? `${kept.writer} and ${lost.writer} changed ${key} in the map ${this.#name} without knowing of each other, and the change of ${lost.writer} has lost`
+      : `${key} in the map ${this.#name} has had many writers since ${lost.writer} changed it, and they may not have known that change`
+    const text = isDropped
+      ? `${what}. The map has too many conflicts to keep that value: check the key`
+      : `${what}: compare them with ${this.#conflictsCommand}`
     this.#scope.emitWarning('map-conflict', text)
-    this.#scope.lose('map-conflict', 1, () => text, { subject: this.#name, severity: 'warning' })
+    if (isDropped) this.#scope.lose('map-conflict', 1, () => text, this.#aboutLoss('conflicts'))
+  }
+
+  /** Names the keys whose losers this node keeps. */
+  handleLosers(losers: Losers): void {
+    if (losers.changeCount === this.#loserChangeCount) return
+    this.#loserChangeCount = losers.changeCount
+    const lists = keyListsOf(losers)
+    for (let index = 0; index < KEY_LISTS_MAX; index++) {
+      const about = this.#about(`conflicts ${index}`)
+      const text = `a change of ${lists[index]} in the map ${this.#name} has lost a conflict: read it with ${this.#conflictsCommand}, and then write the right value`
+      if (index >= lists.length) this.#scope.settle('map-conflict', about.topic)
+      else this.#scope.note('map-conflict', text, { ...about, severity: 'warning' })
+    }
   }
 
   /**
@@ -215,7 +249,29 @@ export class MapReports {
     this.#scope.raise('map-full', text, { ...about, severity })
   }
 
+  get #conflictsCommand(): string {
+    return `lyre map get ${quoted(this.#name)} --conflicts`
+  }
+
+  #aboutLoss(topic: string): Parameters<Scope['lose']>[3] {
+    return { ...this.#about(topic), severity: 'warning' }
+  }
+
   #about(topic: string): { readonly subject: string; readonly topic: string } {
     return { subject: this.#name, topic: `${this.#name} ${topic}` }
   }
+}
+
+/** Divides the keys among the texts of problems. The last text counts those that do not fit. */
+function keyListsOf(losers: Losers): string[] {
+  const lists: string[] = []
+  let count = 0
+  for (const key of losers.keys()) {
+    const longer = `${lists.at(-1)}, ${key}`
+    if (count > 0 && utf8(longer).length <= KEY_LIST_BYTES) lists[lists.length - 1] = longer
+    else if (lists.length < KEY_LISTS_MAX) lists.push(key)
+    else return lists.with(-1, `${lists.at(-1)} and ${losers.keyCount - count} more keys`)
+    count++
+  }
+  return lists
 }

@@ -5,6 +5,7 @@
 import { type Entry, sizeOf } from '../../../protocol/maps/entry.ts'
 import type { ResettableTimer, StallDetector } from '../kit.ts'
 import type { MapContext } from './context.ts'
+import type { LoserFile } from './loser-file.ts'
 import type { MapFile } from './map-file.ts'
 
 /**
@@ -13,6 +14,12 @@ import type { MapFile } from './map-file.ts'
  */
 const READING_MS = 60_000
 const RETRY_MS = { first: 1_000, max: 60_000 } as const
+
+/** The files of a holder. */
+export interface MapFiles {
+  readonly entries: MapFile
+  readonly losers: LoserFile
+}
 
 export interface SaverHandlers {
   /** Asks the owner to call save(). */
@@ -23,7 +30,7 @@ export interface SaverHandlers {
 
 export class Saver {
   readonly #context: MapContext
-  readonly #file: MapFile
+  readonly #files: MapFiles
   readonly #handlers: SaverHandlers
   readonly #timer: ResettableTimer
   readonly #progress: StallDetector
@@ -40,9 +47,9 @@ export class Saver {
   /** The current retry delay, or 0 if the last save succeeded. */
   #retryMs = 0
 
-  constructor(context: MapContext, file: MapFile, handlers: SaverHandlers) {
+  constructor(context: MapContext, files: MapFiles, handlers: SaverHandlers) {
     this.#context = context
-    this.#file = file
+    this.#files = files
     this.#handlers = handlers
     this.#timer = context.scope.timer(handlers.due)
     this.#progress = context.reports.watchDisk()
@@ -62,8 +69,8 @@ export class Saver {
     if (this.#retryMs === 0) this.#handlers.due()
   }
 
-  /** Another holder has confirmed writes of this node. */
-  handleConfirmed(): void {
+  /** There is a new loser, or another holder has confirmed writes of this node. */
+  handleNews(): void {
     // Deferred, so that the program's next write can take it along without a further fsync.
     this.#context.scope.defer(() => this.#retryMs === 0 && this.#handlers.due())
   }
@@ -73,7 +80,32 @@ export class Saver {
    * @throws the errors of the disk.
    */
   async save(own: readonly Entry[]): Promise<void> {
-    const { table, clock, reports } = this.#context
+    const { table, reports } = this.#context
+    const { losers } = this.#files
+    this.#timer.clear()
+
+    try {
+      // The losers come first, because the map's file forgets a value when it saves the winner.
+      while (losers.hasNews) await this.#progress.watch(losers.save())
+      await this.#saveEntries(own)
+    } catch (error) {
+      this.#retryMs = Math.min(Math.max(2 * this.#retryMs, RETRY_MS.first), RETRY_MS.max)
+      this.#timer.within(this.#retryMs)
+      reports.handleUnwritten(error)
+      throw error
+    }
+    // A failure does no harm here, because the next opening ignores outdated losers.
+    if (losers.isOutdated && this.isSaved) await this.#progress.watch(losers.save()).catch(() => {})
+
+    this.#retryMs = 0
+    reports.handleWritten()
+    if (this.#savedCount < table.changeCount) this.#handlers.due()
+    this.#timer.within(READING_MS)
+    this.#handlers.saved(this.#savedCount)
+  }
+
+  async #saveEntries(own: readonly Entry[]): Promise<void> {
+    const { table, clock } = this.#context
     const { changeCount } = table
     const keys = this.#unsaved
     const mustReplace = this.#hasObsoleteWinner
@@ -83,10 +115,9 @@ export class Saver {
 
     this.#unsaved = new Set()
     this.#hasObsoleteWinner = false
-    this.#timer.clear()
 
     try {
-      const saving = this.#file.save({
+      const saving = this.#files.entries.save({
         mustReplace,
         isIdle,
         checkpoint: { ...clock.reading(), confirmed },
@@ -98,18 +129,10 @@ export class Saver {
     } catch (error) {
       for (const key of keys) this.#unsaved.add(key)
       this.#hasObsoleteWinner ||= mustReplace
-      this.#retryMs = Math.min(Math.max(2 * this.#retryMs, RETRY_MS.first), RETRY_MS.max)
-      this.#timer.within(this.#retryMs)
-      reports.handleUnwritten(error)
       throw error
     }
 
-    this.#retryMs = 0
     this.#savedCount = changeCount
     this.#savedConfirmed = confirmed
-    reports.handleWritten()
-    if (this.#unsaved.size > 0) this.#handlers.due()
-    this.#timer.within(READING_MS)
-    this.#handlers.saved(changeCount)
   }
 }

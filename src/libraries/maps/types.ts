@@ -287,6 +287,14 @@ export interface SharedMap<
    *   of the signal.
    */
   review(options?: MapWaitOptions): Promise<ReviewedEntry[]>
+  /**
+   * The conflicts whose lost values this node or a present holder still keeps, sorted by key. A
+   * conflict ends when its key is written or deleted again, when the lost value would have expired,
+   * or after 30 days.
+   * @throws MapTimeoutError with the `missing` nodes; UsageError if an option is wrong; the reason
+   *   of the signal.
+   */
+  conflicts(options?: MapWaitOptions): Promise<MapConflict[]>
   status(): MapStatus
   /** Closes the map after the writes that have begun. It is idempotent. */
   close(): Promise<void>

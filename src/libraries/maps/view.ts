@@ -2,6 +2,7 @@
 
 import { matches } from '../../../protocol/base/glob-patterns.ts'
 import { decodedOf, type Entry, hasValue, headOf } from '../../../protocol/maps/entry.ts'
+import type { Conflict } from '../../../protocol/maps/losers.ts'
 import type { Proposal } from '../../../protocol/maps/maps.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
 import type { KeyValidators } from '../kit.ts'
@@ -105,6 +106,15 @@ export class View {
   conflictOf(kept: Entry, lost: Entry): MapConflict {
     const describe = (entry: Entry) => this.#describe(entry, this.#validOf(entry))
     return { key: lost.key, kept: describe(kept), lost: describe(lost) }
+  }
+
+  /** The conflicts that the program may see, sorted by key and then by the time of the loser. */
+  conflicts(conflicts: readonly Conflict[]): MapConflict[] {
+    return conflicts
+      .filter(({ kept }) => this.isShown(kept))
+      .map(({ kept, lost }) => this.conflictOf(kept, lost))
+      .sort((one, other) => one.lost.writtenAt - other.lost.writtenAt)
+      .sort((one, other) => Number(one.key > other.key) - Number(one.key < other.key))
   }
 
   /** Whether the program gets a `conflict` event when this entry wins a conflict. */

@@ -10,11 +10,10 @@ import { type Exit, noteDone, type Sharing, settleWaits, UsageError } from '../k
 import type { MapConfirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { MapError } from './errors.ts'
-import type { MapFile } from './map-file.ts'
 import { WAIT_MS } from './options.ts'
 import { LIMITS } from './problem-reports.ts'
 import type { ReplicaDriver } from './replica-driver.ts'
-import { Saver } from './saver.ts'
+import { type MapFiles, Saver } from './saver.ts'
 import { Batches } from './write-batches.ts'
 
 /** The most keys that an error message lists. */
@@ -27,8 +26,8 @@ export interface WriteParts {
   readonly replica: Replica
   readonly driver: ReplicaDriver
   readonly confirmations: MapConfirmations
-  /** The map's file. Undefined if the map is kept only in memory. */
-  readonly file: MapFile | undefined
+  /** Undefined if the map is kept only in memory. */
+  readonly files: MapFiles | undefined
 }
 
 /** Twice the time after which a holder in a dropout exits. */
@@ -45,15 +44,14 @@ export class Writes {
   /** How many calls of write() have not ended. */
   #openCount = 0
   #hasWritten = false
-  /** The line of the first one. */
 
   constructor(context: MapContext, parts: WriteParts) {
-    const { file, driver, replica } = parts
+    const { files, driver, replica } = parts
     this.#context = context
     this.#parts = parts
     this.saver =
-      file &&
-      new Saver(context, file, {
+      files &&
+      new Saver(context, files, {
         due: () => void this.#batches.add(),
         saved: (changeCount) => driver.run(() => replica.handleSaved(changeCount)),
       })

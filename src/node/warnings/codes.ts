@@ -223,8 +223,9 @@ interface Codes {
   // Maps.
 
   /**
-   * Loss: two nodes changed a key of a map concurrently. Or a peer keeps an older value, because
-   * the last writer has lost its right.
+   * Two nodes changed a key of a map concurrently: read the lost value with `lyre map get
+   * --conflicts`, and write the key again. Or a peer keeps an older value, because the last writer
+   * has lost its right.
    * @see docs/reference/maps.md#conflicts
    */
   'map-conflict': Code<'status' | 'event', 'warning' | 'problem'>

@@ -51,6 +51,30 @@ t.test('a key that expires becomes permanent only with --expires never', async (
   t.match(door.map.entries(), wholeList([{ value: 'Eve', expiresInMs: undefined }]))
 })
 
+t.test('get --conflicts prints both values whole, until the key is set again', async (t) => {
+  const { run, hold, map, door } = await simulate(t)
+  const lost = { note: 'x'.repeat(5_000) }
+  await run(door.map.set('card/9', lost))
+  await run(door.node.stop())
+  await run((await hold('door-2')).map.delete('card/9'))
+  await run(openMap(door.node, 'doors'))
+
+  const { code, lines } = await map('get doors --conflicts')
+  t.match(
+    [code, ...lines],
+    wholeList([0, 'card/9', /kept, from door-2.*deleted/, /lost, from door-1/]),
+  )
+  t.ok(lines[2].endsWith(`: ${JSON.stringify(lost)}`))
+  t.match(JSON.parse((await map('get doors card/* --conflicts --json')).text), {
+    reply: 'conflicts',
+    conflicts: wholeList([{ key: 'card/9', kept: { writer: 'door-2' }, lost: { value: lost } }]),
+  })
+  const none = { code: 0, text: /^$/, errors: 'no present holder keeps a conflict' }
+  t.match(await map('get doors limit --conflicts'), none)
+  await map('set doors card/9 Ada')
+  t.match(await map('get doors --conflicts'), none)
+})
+
 t.test('a subcommand fails unless all of it has worked', async (t) => {
   const { simulation, map, door } = await simulate(t)
   const failures = [

@@ -45,7 +45,7 @@ export class Copy {
   write(key, value, options) {
     const entry = this.createPending(key, value, options)
     this.pendingWrites.release(entry)
-    this.table.commit(entry)
+    this.table.commit(entry, options?.now ?? 0)
     return entry
   }
 

@@ -56,7 +56,7 @@ t.test('a write raises the counters of the entry that it replaces (maps.md 2.1)'
     'the writes of a run never fall',
   )
   copy.conflicts()
-  copy.table.commit(pendingWrites[0])
+  copy.table.commit(pendingWrites[0], 0)
   t.same([copy.all(), copy.conflicts()], [{ k: 3 }, [[3, 1]]], 'it can lose while it is saved')
 })
 

@@ -106,6 +106,7 @@ t.test('messages have the bytes of the vectors (maps.md 4.1)', async (t) => {
     for (const field of ['root', 'branches', 'leaves', 'slots', 'entries']) {
       if (field in message) message[field] = shown(message[field])
     }
+    if ('conflicts' in message) message.conflicts = shown(message.conflicts.map(Object.values))
     t.strictSame(message, decoded)
     t.throws(() => decode(bytes.subarray(0, -1)), { name: 'WireError' })
   }
@@ -128,7 +129,7 @@ t.test('a wrong message is refused, and an unknown one ignored (maps.md 4.1)', a
   ]) {
     t.throws(() => decode(...frames), { rule: 'maps.md 4.1' })
   }
-  t.equal(decode(fromHex('01 0c 00')), undefined)
+  t.equal(decode(fromHex('01 0e 00')), undefined)
 })
 
 const { bytes: FILE, decoded: SAVED } = vector('file')

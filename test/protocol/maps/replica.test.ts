@@ -276,6 +276,8 @@ t.test('the asker learns from a confirmation that its write has lost (maps.md 6.
   writer.replica.ask(holder.uuid, 1)
   holder.replica.ask(writer.uuid, 1)
   network.save(writer)
+  t.same(network.ways('confirmed'), [], 'the holder first saves the loser (maps.md 11.4)')
+  network.save(holder)
   t.same([network.ways('confirmed'), confirmedBy(writer)], [['a>b'], [0]])
   network.drops = () => false
   network.run(10_000)

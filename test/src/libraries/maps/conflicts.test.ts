@@ -1,6 +1,7 @@
 /** Which conflicts a holder reports, and how long it keeps the values that have lost. */
 
 import t from 'tap'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Building } from './building.ts'
 
 /** So many runs push the earlier writers out of the list of an entry. */
@@ -64,4 +65,90 @@ t.test('a closing waits only for an unconfirmed write, and briefly (maps.md 6.5)
   for (const node of [reader, synced]) t.ok((await closingMsOf(node)) < 100)
   await writer.set('a', 3)
   t.equal(Math.round((await closingMsOf(writer)) / 100), 5, 'the other holder cannot confirm')
+})
+
+/** Two desks write these keys while the other is off, so that the values of `a` lose. */
+async function withConflicts(t, keys) {
+  const building = new Building(t)
+  for (const machine of ['a', 'b']) {
+    const node = await building.open(machine, { findMs: 0 })
+    await building.until(Promise.all(keys.map((key) => node.map.set(key, `of ${machine}`))))
+    await node.stop()
+  }
+  const [b, a] = await building.openAll('b', 'a')
+  const conflictsAt = async ({ map }) =>
+    (await building.until(map.conflicts())).map(({ key, kept, lost }) => [
+      key,
+      kept.value,
+      lost.value,
+    ])
+  return { building, a, b, conflictsAt }
+}
+
+const textsOf = ({ lyre }) =>
+  lyre.problems().flatMap(({ code, text }) => (code === 'map-conflict' ? text : []))
+const hasLoserFile = (building, machine) =>
+  building
+    .disk(machine)
+    .paths()
+    .some((path) => path.endsWith('.conflicts'))
+
+t.test('each node reads a loser, after a power cut too, until its key is written', async (t) => {
+  const { building, a, b, conflictsAt } = await withConflicts(t, ['one', 'two'])
+  a.cut()
+  const back = await building.open('a')
+  const laptop = await building.open('laptop', { memory: true })
+  for (const node of [back, b, laptop]) {
+    t.same(await conflictsAt(node), [
+      ['one', 'of b', 'of a'],
+      ['two', 'of b', 'of a'],
+    ])
+  }
+  t.match(textsOf(back), wholeList([/(one, two|two, one) in the map doors.*--conflicts/]))
+
+  await laptop.set('one', 'of b')
+  t.same(await conflictsAt(laptop), [['two', 'of b', 'of a']])
+  t.match(textsOf(back), wholeList([/of two in the map/]))
+  await back.delete('two')
+  t.same([await conflictsAt(back), back.problems()], [[], []])
+  await back.stop()
+  t.notOk(hasLoserFile(building, 'a'))
+})
+
+t.test('a holder that cannot save a loser keeps it in the file of the map', async (t) => {
+  const { building, a, b, conflictsAt } = await withConflicts(t, [])
+  const heal = building.simulation.partition([['a']])
+  await a.set('k', 'of a')
+  await b.set('k', 'of b')
+  building.disk('a').isReadOnly = true
+  heal()
+  await building.until(() => a.map.get('k') === 'of b')
+  await t.rejects(b.synced({ timeoutMs: 5_000 }), { missing: ['a'] })
+  a.cut()
+  building.disk('a').isReadOnly = false
+  t.same(await conflictsAt(await building.open('a')), [['k', 'of b', 'of a']])
+})
+
+t.test('the problems name hundreds of keys, and count the rest', async (t) => {
+  const keys = Array.from({ length: 400 }, (_, index) => `starter/${1_000 + index}`)
+  const { a } = await withConflicts(t, keys)
+  const text = textsOf(a).join()
+  const named = new Set(text.match(/starter\/\d+/g)).size
+  t.ok(named > 250)
+  t.match(text, ` and ${400 - named} more keys`)
+})
+
+t.test('a damaged file of losers is reported, and the map opens', async (t) => {
+  const { building, a } = await withConflicts(t, ['k'])
+  await a.stop()
+  const path = building.fileOf('a').replace(/v1$/, 'conflicts')
+  await building.until(a.lyre.disk.writeFile(path, 'no records'))
+  const back = await building.open('a')
+  t.same([back.all(), back.problems()], [{ k: 'of b' }, ['map-damaged']])
+})
+
+t.test('conflicts() names a holder that does not answer', async (t) => {
+  const { building, b } = await withConflicts(t, [])
+  building.simulation.partition([['a']])
+  await t.rejects(building.until(b.map.conflicts({ timeoutMs: 1_000 })), { missing: ['a'] })
 })
