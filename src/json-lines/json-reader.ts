@@ -94,6 +94,20 @@ export function hasOtherKey(given: Uint8Array, keys: readonly string[]): boolean
   return hasOther
 }
 
+/** The first key that a valid JSON object has twice. Parsing silently keeps only its last value. */
+export function repeatedKeyOf(given: Uint8Array): string | undefined {
+  const json = asBuffer(given)
+  const keys = new Set<string>()
+  let repeated: string | undefined
+  scan(json, (start, end, depth) => {
+    if (depth !== 1 || !isKey(json, end)) return
+    const key: string = JSON.parse(json.toString('utf8', start, end))
+    if (keys.has(key)) repeated ??= key
+    keys.add(key)
+  })
+  return repeated
+}
+
 /**
  * Decodes base64, with or without padding.
  * @returns undefined if it is none.

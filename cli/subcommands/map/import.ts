@@ -1,4 +1,5 @@
-// `lyre map import`: writes the entries that `lyre map get --json` has printed.
+// `lyre map import`: writes the keys of a JSON object, or the entries that `lyre map get --json` has
+// printed.
 
 import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
@@ -13,6 +14,7 @@ import { parseText } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { type Backup, backupOf } from './backup.ts'
+import { writesOfObject } from './plain-object.ts'
 import { reachMap } from './shared.ts'
 import {
   confirm,
@@ -20,6 +22,7 @@ import {
   isAccepted,
   readText,
   visitAsWriter,
+  type Write,
   type WriteSettings,
   withConfirmation,
   withForce,
@@ -36,16 +39,19 @@ const BACKUP_LENGTH_MAX = 134_217_728
 export function declareImport(subcommand: Subcommand): void {
   subcommand
     .argument('<map>', 'the name of the map to write', parseText)
-    .argument('<file>', 'the output of lyre map get --json; - is standard input', parseText)
+    .argument('<file>', 'JSON with keys and values, or a backup; - is standard input', parseText)
   withConfirmation(withForce(subcommand)).addHelpText(
     'after',
     `
-It writes each key of the file, and leaves other keys as they are. A key that
-expires gets the time that it had left when the file was written.
+The file is an object such as {"limit":20}, or the output of lyre map get
+--json. It writes each key of the file, and leaves other keys as they are. With
+an object, a key keeps its expiry. With a backup, it gets the time that it had
+left when the file was written.
 ${ENDING}
 It leaves out the stranded entries of the file, and then ends with 1.
 
-Example:
+Examples:
+  lyre map import heating settings.json
   lyre map get doors --json > doors.json
   lyre map import doors doors.json`,
   )
@@ -60,11 +66,14 @@ function restore(
 ): Promise<number> {
   return visitAsWriter(settings, io, async (context) => {
     const { signal, print, warn } = context
-    const { entries, strandedKeys: left } = await readBackup(file, io, signal)
+    const { entries: given, strandedKeys: left, isPlain } = await readFile(file, io, signal)
     const reached = await reachMap(context, name, settings.wait)
     const { map } = reached
 
     const present = new Map(map.entries().map((entry) => [entry.key, entry]))
+    const entries = isPlain
+      ? given.map((write) => withExpiryOf(present.get(write.key), write))
+      : given
     const writes = entries.filter(({ key, value, expiresInMs }) => {
       const entry = present.get(key)
       // Skip unchanged entries, so that a second import does not extend their expiry.
@@ -89,32 +98,41 @@ function restore(
   })
 }
 
+/** A plain object says nothing about expiry, so it must not make a guest's card permanent. */
+function withExpiryOf(present: Write | undefined, write: Write): Write {
+  const expiresInMs = present?.expiresInMs
+  return expiresInMs === undefined ? write : { ...write, expiresInMs }
+}
+
 /** Converts a Buffer into a plain Uint8Array, so that equal bytes compare as equal. */
 function plainOf(value: unknown): unknown {
   return value instanceof Uint8Array ? new Uint8Array(value) : value
 }
 
 /** @throws UsageError */
-async function readBackup(
+async function readFile(
   file: string,
   { input }: ProcessIo,
   signal: AbortSignal,
-): Promise<Backup> {
+): Promise<Backup & { readonly isPlain: boolean }> {
   const name = file === '-' ? 'standard input' : file
   const source = file === '-' ? input : createReadStream(file)
-  let line: unknown
+  let bytes: Uint8Array
+  let json: unknown
   try {
     const decoded = decodeStream(unpackStream(source, file), name)
     const counted = Readable.from(withinKeyLimit(decoded, name))
     const text = await readText(counted, { name, lengthMax: BACKUP_LENGTH_MAX, signal })
-    line = parseJson(Buffer.from(text), BACKUP_LENGTH_MAX)
+    bytes = Buffer.from(text)
+    json = parseJson(bytes, BACKUP_LENGTH_MAX)
   } catch (error) {
     if (error instanceof UsageError || signal.aborted) throw error
     throw new UsageError(sanitize(`cannot read ${name}: ${(error as Error).message}`))
   } finally {
     source.destroy()
   }
-  const backup = backupOf(line)
-  if (backup !== undefined) return backup
-  throw new UsageError(`${name} is not the output of lyre map get --json`)
+
+  const backup = backupOf(json)
+  if (backup !== undefined) return { ...backup, isPlain: false }
+  return { entries: writesOfObject(json, bytes, name), strandedKeys: [], isPlain: true }
 }

@@ -33,7 +33,7 @@ Each of these has its own --help: lyre map set --help.`,
   declareGet(add('get', 'print entries, or each change'))
   declareSet(add('set', 'write a key'))
   declareDelete(add('delete', 'delete a key'))
-  declareImport(add('import', 'write the entries that get --json has printed'))
+  declareImport(add('import', 'write the keys of a JSON object or a backup'))
   declareKeep(add('keep', 'store maps for nodes that are absent'))
   declareReview(add('review', 'decide about entries whose writer has lost the right'))
   declareAdopt(add('adopt', 'take over the entries from another network'))

@@ -205,8 +205,45 @@ t.test('the JSON of get is read back unchanged, for one key and for a whole map'
   t.equal(door.map.get('second'), '1.10')
   t.match(await map('get doors text'), { text: '1.10', errors: 'use --json' })
   t.match(await map('set doors all -', backup), { code: 2, errors: 'use lyre map import' })
-  t.match(await map('import copy -', '{}'), { code: 2, errors: 'not the output of lyre map get' })
   t.match(await map('import copy -', backup.slice(0, 50)), { code: 2, errors: 'cannot read' })
+})
+
+t.test('import takes a plain object, whose keys keep their expiry', async (t) => {
+  const { run, map, door } = await simulate(t)
+  await run(door.map.set('guest', 'Eve', { expiresMs: 3_600_000 }))
+  const file =
+    '\ufeff{\r\n"guest":"Ada", "reply":"yes", "entries":[1], "__proto__":{"a":null}, "logo":{"base64":"AQ=="}}\r\n'
+  t.match(await map('import doors -', file), { code: 2, errors: 'is no backup' })
+
+  const plain = file.replace('"reply"', '"answer"')
+  t.match(await map('import doors -', plain), { code: 0, text: '5 keys' })
+  t.strictSame(
+    door.map.entries().map(({ key, value, expiresInMs }) => [key, value, expiresInMs > 3_500_000]),
+    [
+      ['__proto__', { a: null }, false],
+      ['answer', 'yes', false],
+      ['entries', [1], false],
+      ['guest', 'Ada', true],
+      ['logo', Uint8Array.of(1), false],
+    ],
+  )
+  t.match(await map('import doors -', plain), { code: 0, text: '0 keys. Already the same: 5' })
+})
+
+t.test('import writes nothing of JSON that is neither keys and values nor a backup', async (t) => {
+  const { map, door } = await simulate(t)
+  for (const [file, errors] of [
+    ['[{"a":1}]', 'has to be a JSON object'],
+    ['null', 'has to be a JSON object'],
+    ['{"a":1,"b":{"a":2},"\\u0061":3}', 'has the key a twice'],
+    ['{"a":1,"card/*":2}', 'without * and control characters'],
+    [(await map('get dors --json')).text, 'is no backup'],
+    [(await map('get doors --conflicts --json')).text, 'is no backup'],
+    ['{"entries":[{"key":"a","value":1}]}', 'is no backup'],
+  ]) {
+    t.match(await map('import doors -', file), { code: 2, errors })
+  }
+  t.same(door.map.entries(), [])
 })
 
 t.test('import writes nothing of a file that it would change', async (t) => {

@@ -23,3 +23,12 @@ for (const [kind, count, value] of [
     t.ok((await text(withinKeyLimit([Buffer.from(json)], 'cards.json'))) === json)
   })
 }
+
+t.test('a plain object is judged by its keys, not by the objects in its values', async (t) => {
+  const pass = (count, value) => {
+    const json = `{${Array.from({ length: count }, (_, at) => `"${at}":${value}`)}}`
+    return text(withinKeyLimit([Buffer.from(json)], 'cards.json'))
+  }
+  await t.resolves(pass(50_000, '[{"a":1},{},{}]'))
+  await t.rejects(pass(100_001, '1'), /more than the 50000 keys/)
+})
