@@ -107,6 +107,8 @@ export class FetchScheduler {
   readonly #begun = new Set<string>()
   /** By origin, a log whose holder disconnected before the reader had read it all. */
   readonly #left = new RecentMap<string, RemoteLog>(LEFT_MAX)
+  /** The origins from which the reader takes nothing for now. */
+  readonly #paused = new Set<string>()
   readonly #effects: FetchEffect[] = []
   #nextId: number
   #sought: Sought | undefined
@@ -186,6 +188,20 @@ export class FetchScheduler {
     this.#due.add(origin)
   }
 
+  /** Fetches nothing of an origin until resume(), and drops what waits of it. */
+  pause(origin: string): void {
+    this.#paused.add(origin)
+    for (const source of this.#sources.of(origin)) this.#withdraw(source)
+    for (const delivery of this.#deliveries.of(origin)) this.#deliveries.remove(delivery)
+    for (const times of [this.#wakeAt, this.#warnAt, this.#orderedUntil]) times.delete(origin)
+  }
+
+  /** Ends all pauses. */
+  resume(): void {
+    for (const origin of this.#paused) this.#due.add(origin)
+    this.#paused.clear()
+  }
+
   /** What to work on next. Skip its numbers in `remote.finished`, and then call finish(). */
   take(): ReceivedDelivery | undefined {
     const delivery = this.#deliveries.first as ReceivedDelivery | undefined
@@ -226,6 +242,7 @@ export class FetchScheduler {
   isBusy(now: number): boolean {
     if (this.#deliveries.first !== undefined || this.#sought !== undefined) return true
     return [...this.#sources.origins].some((origin) => {
+      if (this.#paused.has(origin)) return false
       const until = this.#orderedUntil.get(origin) ?? NEVER
       return this.#sources.of(origin).some((source) => {
         const { remote } = source
@@ -263,7 +280,7 @@ export class FetchScheduler {
    */
   warnNow(now: number): void {
     for (const origin of new Set([...this.#sources.origins, ...this.#left.keys()])) {
-      if (this.#warnAt.has(origin)) continue
+      if (this.#warnAt.has(origin) || this.#paused.has(origin)) continue
       const present = this.#sources.of(origin).map(({ remote }) => remote)
       for (const remote of present.concat(this.#left.get(origin) ?? [])) {
         remote.compare(this.#options.branchPositionsOf(origin))
@@ -345,6 +362,7 @@ export class FetchScheduler {
   }
 
   #plan(origin: string, now: number): void {
+    if (this.#paused.has(origin)) return
     const sources = this.#sources.of(origin)
     const branchPositions = this.#options.branchPositionsOf(origin)
     const waiting = this.#deliveries.of(origin)

@@ -43,6 +43,8 @@ function idOf(aside: AsideEntry): string {
 
 /** All methods that return a promise reject with the errors of the disk. */
 export class AsideStore {
+  /** Called when a person has made room. */
+  onDiscard: () => void = () => {}
   readonly #store: Store
   readonly #feed: string
   readonly #jobs = new SerialQueue()
@@ -103,7 +105,7 @@ export class AsideStore {
     return all
   }
 
-  /** Saves entries, except those beyond the limit. has() then tells which are saved. */
+  /** Saves entries, up to the first that exceeds the limit. has() then tells which are saved. */
   add(entries: readonly AsideEntry[]): Promise<void> {
     return this.#jobs.take(async () => {
       const fresh = entries.filter((entry) => !this.has(keyOfAside(entry)))
@@ -113,7 +115,7 @@ export class AsideStore {
       const added = new Map<number, AsideEntry[]>()
       for (const entry of fresh) {
         const bytes = encodePage([entry]).length
-        if (bytes > roomBytes) continue
+        if (bytes > roomBytes) break
         if (pageBytes > 0 && pageBytes + bytes > PAGE_BYTES) [page, pageBytes] = [page + 1, 0]
         roomBytes -= bytes
         pageBytes += bytes
@@ -138,6 +140,7 @@ export class AsideStore {
   /** See `Feed.discard()`. */
   async discard(ids: readonly string[]): Promise<void> {
     await this.remove(await this.#keysOf(ids))
+    this.onDiscard()
   }
 
   /** @throws UsageError if an id is not that of an entry here. */

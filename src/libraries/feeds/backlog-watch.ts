@@ -1,8 +1,10 @@
-// Names the known readers that lack entries which a limit is about to delete, or to hold up.
+// Names the known readers that lack entries which a limit is about to delete, or to hold up. It also
+// reports many entries that wait for a first reader.
 
 import { andMore } from '../../../protocol/base/short-lists.ts'
 import { splitReaderKey } from '../../../protocol/feeds/reader-ids.ts'
-import { quoted, type ResettableTimer } from '../kit.ts'
+import { BYTES_UNVISITED } from '../../../protocol/feeds/retention.ts'
+import { formatSize, quoted, type ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { LogSummary } from './store/types.ts'
 
@@ -32,21 +34,30 @@ export class BacklogWatch {
 
   #check(): void {
     const { scope, store, reports } = this.#context
-    const advice = this.#describe(store.endangered())
-    if (advice === undefined) {
+    const text = this.#describeRisk(store.endangered())
+    if (text === undefined) {
       scope.settle('feed-behind')
       return
     }
 
     const subject = reports.feed
+    scope.raise('feed-behind', text, { subject, topic: subject, quietMs: QUIET_MS })
+    this.#timer.within(CHECK_MS)
+  }
+
+  #describeRisk(logs: readonly LogSummary[]): string | undefined {
+    const { store, reports } = this.#context
+    if (store.awaitsReader && logs.length > 0) {
+      return `the feed ${reports.feed} has many entries and has never had a reader. It deletes the oldest beyond ${formatSize(BYTES_UNVISITED)}, or when its disk is nearly full: start a reader, or set bytesMax (--max)`
+    }
+
+    const advice = this.#describe(logs)
     const { keepsUnread, keepMs } = store.limits
     const risk =
       store.sparesUnread && !keepsUnread && !Number.isFinite(keepMs)
         ? 'has many unread entries, which it deletes when its disk is nearly full'
         : `is at or near its limit, where it ${keepsUnread ? 'refuses new' : 'deletes unread'} entries`
-    const text = `the feed ${subject} ${risk}, and ${advice}`
-    scope.raise('feed-behind', text, { subject, topic: subject, quietMs: QUIET_MS })
-    this.#timer.within(CHECK_MS)
+    return advice && `the feed ${reports.feed} ${risk}, and ${advice}`
   }
 
   describeFull(): string | undefined {

@@ -160,6 +160,11 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#context.peerStates.expectedReaders.names.size > 0
   }
 
+  /** See `StoreOptions.isUnvisited`. */
+  get isUnvisited(): boolean {
+    return !this.#context.peerStates.firstVisit.hasHappened
+  }
+
   /** See `FetchScheduler.watchUnread()`. Undefined while no read() runs. */
   watchUnread(): (() => string[]) | undefined {
     return this.#readLoop?.fetchDriver.scheduler.watchUnread()

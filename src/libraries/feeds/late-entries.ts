@@ -29,8 +29,13 @@ export interface Refusal {
 export interface LateReader {
   readonly showsRevoked: boolean
   readonly hasEnded: () => boolean
+  /** Takes no more entries of an origin. */
+  readonly pause: (origin: string) => void
   readonly deliver: (entry: FeedEntry, aside: AsideEntry) => Promise<void>
 }
+
+/** Unless the refused entries are `saved`, they stay unfinished. */
+export type Saving = 'saved' | 'no-room' | 'failed'
 
 export class LateEntries {
   readonly #context: FeedContext
@@ -88,8 +93,8 @@ export class LateEntries {
     this.#refusals.push({ ...refusal, stamp: this.#context.store.stamp, isReleased: false })
   }
 
-  /** @returns false if the disk has failed. The refused entries then stay unfinished. */
-  async save(): Promise<boolean> {
+  /** All refused entries since the last call have to be of one origin. */
+  async save(): Promise<Saving> {
     const { reports } = this.#context
     const refusals = this.#refusals.splice(0)
     try {
@@ -99,15 +104,19 @@ export class LateEntries {
       reports.handleSuccess(ACTION)
     } catch (error) {
       reports.handleFailure(ACTION, error)
-      return refusals.length === 0
+      return refusals.length === 0 ? 'saved' : 'failed'
     }
 
     for (const refusal of refusals) {
-      const fate = this.#aside.has(keyOfAside(refusal)) ? 'set-aside' : 'no-room'
-      reports.handleInvalid(refusal.writer, refusal.failure, fate)
+      if (!this.#aside.has(keyOfAside(refusal))) {
+        this.#reader.pause(refusal.origin)
+        reports.handlePause(refusal.writer, refusal.failure)
+        return 'no-room'
+      }
+      reports.handleInvalid(refusal.writer, refusal.failure, 'set-aside')
       refusal.finish()
     }
-    return true
+    return 'saved'
   }
 
   /** Undefined if the entry has expired, or has to wait. */

@@ -72,6 +72,7 @@ async function open(
     onChange: (logId) => feed?.handleChange(logId),
     readOf: (log) => feed?.readOf(log) ?? [],
     knowsReader: () => feed?.knowsReader ?? false,
+    isUnvisited: () => feed?.isUnvisited ?? false,
     onProblem: (problem) => reports.handleStoreProblem(problem),
   })
 

@@ -1,6 +1,7 @@
 // The problems and counters of one feed.
 
 import { isObject } from '../../../protocol/base/plain-data.ts'
+import { BYTES_UNVISITED } from '../../../protocol/feeds/retention.ts'
 import {
   formatSize,
   logFailure,
@@ -26,7 +27,6 @@ const FATES = {
   skipped: 'skips',
   saved: 'saves in the files invalid-*.ndjson',
   'set-aside': 'sets aside',
-  'no-room': `has set aside ${formatSize(ASIDE_BYTES_MAX)}, and so skips`,
 } as const
 
 type InvalidFate = keyof typeof FATES
@@ -43,6 +43,8 @@ export class FeedReports {
   readonly #fullTimer: ResettableTimer
   readonly #appends: StallDetector
   readonly #scope: Scope
+  /** The topics of the problems about writers that the reader has paused. */
+  readonly #pauses = new Set<string>()
   #refusedCount = 0
 
   constructor(scope: Scope, feed: string) {
@@ -119,6 +121,11 @@ export class FeedReports {
         `the disk is nearly full, so the feed ${subject} has deleted ${sum} unread entries, the last of ${problem.writer}: start its readers, or free the disk`
       scope.emitWarning('feed-dropped', textOf(problem.count), { topic: `${subject} disk` })
       scope.lose('feed-dropped', problem.count, textOf, { subject, topic: 'disk' })
+    } else if (problem.kind === 'unvisited') {
+      const textOf = (sum: number): string =>
+        `the feed ${subject} has never had a reader, and has deleted ${sum} entries beyond ${formatSize(BYTES_UNVISITED)}: start a reader, or set bytesMax (--max)`
+      scope.emitWarning('feed-dropped', textOf(problem.count), { topic: `${subject} unvisited` })
+      scope.lose('feed-dropped', problem.count, textOf, { subject, topic: `${subject} unvisited` })
     } else if (problem.kind === 'dropped') {
       const textOf = (sum: number) =>
         `the feed ${subject} has no room for more writers, and has deleted ${sum} unread entries, the last of ${problem.writer}: start its readers, raise bytesMax (--max), or give each writer a state folder`
@@ -252,6 +259,19 @@ export class FeedReports {
     if (fate !== 'saved') this.entries.missed++
     this.#scope.emitWarning('feed-invalid', textOf(1), { topic })
     this.#scope.lose('feed-invalid', 1, textOf, { subject: this.feed, topic })
+  }
+
+  /** The reader has no room for another refused entry, and takes no more from its writer. */
+  handlePause(writer: string, failure: string): void {
+    const text = `the reader of the feed ${this.feed} has set aside ${formatSize(ASIDE_BYTES_MAX)}, so it pauses ${writer}, which keeps its further entries: correct the schema, or discard entries. It has refused the next one, because ${failure}. ${this.#asideAdvice}`
+    const topic = `${this.feed} ${writer} paused`
+    this.#pauses.add(topic)
+    this.#scope.raise('feed-invalid', text, { subject: this.feed, topic })
+  }
+
+  handleResume(): void {
+    for (const topic of this.#pauses) this.#scope.clear('feed-invalid', topic)
+    this.#pauses.clear()
   }
 
   /** Entries of earlier calls of read() stay set aside. */

@@ -56,6 +56,7 @@ const SEEK_MS = 10_000
 /** How often an idle reader checks whether entries are still on their way. */
 const BUSY_MS = 100
 const TRANSIENT_MAX = 1_024
+const HEARD_MAX = 4_096
 /** How long a reader waits after its disk has refused an entry that it sets aside. */
 const RETRY_MS = 5_000
 
@@ -106,8 +107,8 @@ export class ReadLoop {
   readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
   /** The origins whose writers have no disk. */
   readonly #transient = new RecentMap<string, true>(TRANSIENT_MAX)
-  /** The nodes that have neither answered the search for holders nor announced their logs since. */
-  #unheard = new Set<Uuid>()
+  /** The nodes that have announced their logs, which is as good as an answer to the search. */
+  readonly #heard = new RecentMap<Uuid, true>(HEARD_MAX)
   /** Undefined until the search for holders has ended. */
   #synced: Synced | undefined
   #yieldAt = 0
@@ -162,6 +163,7 @@ export class ReadLoop {
       ? new LateEntries(context, aside, {
           showsRevoked: this.#showsRevoked,
           hasEnded: () => this.fetchDriver.hasEnded,
+          pause: (origin) => this.fetchDriver.scheduler.pause(origin),
           deliver: (entry, origin) => this.#deliverLate(entry, origin),
         })
       : undefined
@@ -193,7 +195,7 @@ export class ReadLoop {
     }
 
     this.fetchDriver.onHave = (have, { uuid, isTransient }) => {
-      this.#unheard.delete(uuid)
+      this.#heard.set(uuid, true)
       this.#startPosition.handleHave(have)
       if (tailCount !== undefined) skipToTail(position, have, tailCount)
       for (const { origin, isOwn } of have.logs) {
@@ -231,12 +233,12 @@ export class ReadLoop {
       void awaitAnswers(scope.lyre, group, searching.signal).then((synced) => {
         if (synced === undefined) return
         this.#synced = synced
-        this.#unheard = new Set(synced.missing.map(({ uuid }) => uuid))
         if (this.#startPosition.sought !== undefined) seekTimer.within(SEEK_MS)
         idleTimer.set(this.#handledAt + this.#idleMs)
       })
     }
 
+    this.#aside.onDiscard = () => this.#resume()
     try {
       // The position has to move to the entry `from` before the handler can end the call.
       if (this.#startPosition.sought === undefined) await this.#replay()
@@ -260,6 +262,7 @@ export class ReadLoop {
       for (const timer of [seekTimer, idleTimer]) timer.close()
       this.#withheld.report()
       if (this.#late?.isUnsaved) await this.#late.save()
+      reports.handleResume()
     }
 
     if (unfound === undefined) return
@@ -270,7 +273,7 @@ export class ReadLoop {
   }
 
   get #doubt(): string | undefined {
-    return this.#synced && doubtOf(this.#synced, ({ uuid }) => !this.#unheard.has(uuid))
+    return this.#synced && doubtOf(this.#synced, ({ uuid }) => this.#heard.has(uuid))
   }
 
   async #replay(): Promise<void> {
@@ -288,12 +291,18 @@ export class ReadLoop {
     this.#file?.saveSoon()
   }
 
-  /** @returns false, after a pause, if the refused entries have to be fetched again. */
+  /** @returns false if refused entries have to be fetched again. */
   async #saveAside(): Promise<boolean> {
-    const isSaved = (await this.#late?.save()) ?? true
-    if (isSaved) this.#file?.saveSoon()
-    else await this.fetchDriver.pause(RETRY_MS)
-    return isSaved
+    const saving = (await this.#late?.save()) ?? 'saved'
+    if (saving === 'failed') await this.fetchDriver.pause(RETRY_MS)
+    else this.#file?.saveSoon()
+    return saving === 'saved'
+  }
+
+  #resume(): void {
+    this.#context.reports.handleResume()
+    this.fetchDriver.scheduler.resume()
+    this.fetchDriver.proceed()
   }
 
   #heldOf(remote: RemoteLog): Range[] {

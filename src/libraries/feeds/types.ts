@@ -19,7 +19,7 @@ export interface FeedOptions<Value = unknown, Input = Value> {
   /**
    * How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. At
    * least 64 KiB. Default: 64 MiB, but entries that a known reader lacks stay until the disk is
-   * nearly full.
+   * nearly full, and up to 1 GiB wait for the first reader.
    */
   readonly bytesMax?: number | undefined
   /**

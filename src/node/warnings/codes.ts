@@ -183,7 +183,7 @@ interface Codes {
    */
   'feed-full': Code<'status' | 'event', 'problem'>
   /**
-   * A feed is near its limit, and a known reader lacks its oldest entries.
+   * A feed is near its limit, and a known reader lacks its oldest entries, or it has had no reader.
    * @see docs/reference/feeds.md#options
    */
   'feed-behind': Code<'status' | 'event', 'problem'>

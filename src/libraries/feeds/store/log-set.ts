@@ -7,8 +7,10 @@ import { ageAt } from '../../../../protocol/feeds/entry-ages.ts'
 import { countOf, intersect, subtract } from '../../../../protocol/feeds/ranges.ts'
 import {
   BYTES_DEFAULT,
+  BYTES_UNVISITED,
   bytesOnFullDisk,
   chooseVictim,
+  defaultBytesFor,
   LOGS_MAX,
 } from '../../../../protocol/feeds/retention.ts'
 import { bytesOfBatch, isNext } from '../../../../protocol/feeds/segment.ts'
@@ -27,7 +29,7 @@ const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 /** What a set of logs needs from its store. */
 export interface LogSetContext
   extends LogContext,
-    Pick<StoreOptions, 'readOf' | 'knowsReader' | 'origins'> {
+    Pick<StoreOptions, 'readOf' | 'knowsReader' | 'isUnvisited' | 'origins'> {
   readonly feed: string
   readonly syncMs: number
   readonly drawName: () => string
@@ -47,6 +49,8 @@ export class LogSet {
   #charge = 0
   /** The free space beyond twice the reserve. Undefined if it is unknown, or of no concern. */
   #roomBytes: number | undefined
+  /** The limit that fits what the feed has kept for its first reader, or 0. */
+  #awaitedBytes = 0
   /** For each own log, the last entry that is near `keepMs`. */
   readonly #agedUpTo = new WeakMap<Log, number>()
 
@@ -90,13 +94,22 @@ export class LogSet {
 
   /** See `Store.sparesUnread`. */
   get sparesUnread(): boolean {
-    return this.#roomBytes !== undefined && (this.#context.knowsReader?.() ?? false)
+    if (this.#roomBytes === undefined) return false
+    return this.awaitsReader || (this.#context.knowsReader?.() ?? false)
+  }
+
+  /** See `Store.awaitsReader`. */
+  get awaitsReader(): boolean {
+    const { limits, isUnvisited } = this.#context
+    return this.#roomBytes !== undefined && !limits.keepsUnread && (isUnvisited?.() ?? false)
   }
 
   /** A store that has grown only by unread entries has never had a higher limit. */
   get bytesMax(): number {
     const { bytesMax, keepsUnread } = this.#context.limits
-    return this.sparesUnread && !keepsUnread ? BYTES_DEFAULT : bytesMax
+    return this.sparesUnread && !keepsUnread
+      ? BYTES_DEFAULT
+      : Math.max(bytesMax, this.#awaitedBytes)
   }
 
   /** Measures the disk if the store is near the default limit. A failure keeps the last result. */
@@ -153,6 +166,8 @@ export class LogSet {
     if (hasRolled) await this.measure()
     await this.#makeRoom(bytesMax, log).catch(() => {})
     if (hasRolled) await this.#keepReserve().catch(() => {})
+    if (this.awaitsReader) await this.#limitWait().catch(() => {})
+    else if (this.sparesUnread) this.#awaitedBytes = 0
     onChange(log.id)
   }
 
@@ -174,6 +189,17 @@ export class LogSet {
     const count = this.#countUnread(log, lastOfOldest(log))
     await log.dropOldest()
     if (count > 0) this.#context.onProblem({ kind: 'crowded', writer: log.summary.writer, count })
+  }
+
+  /** Bounds what waits for the first reader (storage.md, section 7). */
+  async #limitWait(): Promise<void> {
+    this.#awaitedBytes = Math.min(BYTES_UNVISITED, defaultBytesFor(this.#charge))
+    if (this.#charge <= BYTES_UNVISITED) return
+    const countHeld = (): number =>
+      this.logs.reduce((sum, { summary }) => sum + countOf(summary.ranges), 0)
+    const before = countHeld()
+    await this.trim(BYTES_UNVISITED)
+    this.#context.onProblem({ kind: 'unvisited', count: before - countHeld() })
   }
 
   /** The logs that have a finished segment, the largest first. */

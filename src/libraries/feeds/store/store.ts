@@ -116,6 +116,10 @@ class FileStore implements Store {
     return this.#logSet.sparesUnread
   }
 
+  get awaitsReader(): boolean {
+    return this.#logSet.awaitsReader
+  }
+
   get time(): number {
     return this.#now().time
   }

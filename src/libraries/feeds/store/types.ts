@@ -17,6 +17,8 @@ export type StoreProblem =
   | { readonly kind: 'shrunk'; readonly bytes: number }
   /** The disk is nearly full, so a new segment has replaced one with unread entries. */
   | { readonly kind: 'crowded'; readonly writer: string; readonly count: number }
+  /** The feed has never had a reader, and has reached the most that it keeps for one. */
+  | { readonly kind: 'unvisited'; readonly count: number }
   /** A log with unread entries was deleted entirely, so no reader will get a gap for them. */
   | { readonly kind: 'dropped'; readonly writer: string; readonly count: number }
 
@@ -55,6 +57,8 @@ export interface StoreOptions extends GivenLimits {
   readonly readOf: (log: LogSummary) => readonly Range[]
   /** Whether any reader is expected. Default: none is. */
   readonly knowsReader?: (() => boolean) | undefined
+  /** Whether the feed has never had a reader, a keeper or a look. Default: it has. */
+  readonly isUnvisited?: (() => boolean) | undefined
   /** Creates and recognizes the origins that this node may append to. Default: any origin. */
   readonly origins?: OwnOrigins | undefined
 }
@@ -135,6 +139,8 @@ export interface Store {
   readonly limits: { readonly keepsUnread: boolean; readonly keepMs: number }
   /** Whether unread entries stay beyond the default limit (storage.md, section 7). */
   readonly sparesUnread: boolean
+  /** Whether they stay because the feed waits for its first reader. */
+  readonly awaitsReader: boolean
   /** The logs that are near a limit, with only the entries that it would delete next. */
   endangered(): LogSummary[]
   /** The summaries of all logs. A summary keeps its object identity until its log changes. */

@@ -28,3 +28,12 @@ t.test('unread entries stay until the disk is nearly full (storage.md, section 7
   await machine.append('one more')
   t.ok(store.logs()[0].bytes <= 64 * MIB, 'read entries go down to the default')
 })
+
+t.test('a store that nobody has visited leaves the reserve of its disk', async (t) => {
+  const machine = new Machine()
+  machine.spaceOf = async () => ({ freeBytes: 2_000 * MIB, totalBytes: 8_000 * MIB })
+  const store = await machine.open({ isUnvisited: () => true })
+  await machine.append(...photos(300))
+  t.ok(store.logs()[0].ranges[0].first > 1)
+  t.match(machine.problems[0], { kind: 'crowded' })
+})

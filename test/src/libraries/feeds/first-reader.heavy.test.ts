@@ -1,0 +1,62 @@
+/** What a feed keeps before it has had a reader. */
+
+import t from 'tap'
+import { skipDigest } from '../../../support/digest.ts'
+import { Farm } from './farm.ts'
+
+const MIB = 2 ** 20
+const photos = (count) => Array(count).fill(new Uint8Array(250_000))
+
+/** On a disk of unknown size, the limit is fixed. */
+function farmWithDisk() {
+  const farm = new Farm()
+  farm.disk('trap').bytesMax = 32_000 * MIB
+  return farm
+}
+
+async function look(farm, options = {}) {
+  const guest = await farm.reader('guest', options, {}, { peek: true, from: 'now' })
+  await farm.run(1_000)
+  await guest.stop()
+}
+
+t.test('a feed keeps and reports its entries until a reader comes, despite a look', async (t) => {
+  skipDigest(t)
+  const farm = farmWithDisk()
+  const trap = await farm.open('trap')
+  await trap.appendEach(photos(190))
+  await farm.run(2_000)
+  t.same(trap.codes(), [])
+  await trap.appendEach(photos(100))
+  await farm.run(2_000)
+  t.match(trap.warnings, {
+    length: 1,
+    0: { code: 'feed-behind', text: /never had a reader/ },
+  })
+
+  await look(farm, { memory: true })
+  await trap.appendEach(photos(10))
+  const laptop = await farm.reader('laptop')
+  await laptop.has(300)
+  t.same(laptop.gaps, [])
+})
+
+for (const [visitor, visit] of Object.entries({
+  'a look': (farm) => look(farm),
+  'a keeper': async (farm) => (await farm.open('nas', { keeper: true })).stop(),
+  'a reader that is forgotten': async (farm, { feed }) => {
+    await (await farm.reader('guest')).stop()
+    await farm.until(feed.forgetReader('guest'))
+  },
+})) {
+  t.test(`after ${visitor}, a feed keeps 64 MiB, even after a restart`, async (t) => {
+    const farm = farmWithDisk()
+    const before = await farm.open('trap')
+    await visit(farm, before)
+    await before.stop()
+    const trap = await farm.open('trap')
+    await trap.appendEach(photos(280))
+    await farm.run(2_000)
+    t.same([trap.feed.status().bytes <= 64 * MIB, trap.codes()], [true, []])
+  })
+}
