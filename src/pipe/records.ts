@@ -22,6 +22,7 @@ import {
 } from '../libraries/feeds/index.ts'
 import { levelOf } from '../node/log/foreign-levels.ts'
 import { StreamBackpressure } from '../node/log/stream-backpressure.ts'
+import { handOver } from './hand-over.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 
 /** The memory limit for appends that wait for the disk. */
@@ -90,6 +91,19 @@ export class PipeFeeds {
   /** Resolves when each append has its reply. Undefined if that is so already. */
   appended(): Promise<void> | undefined {
     return this.#unsaved.bytes > 0 ? this.#replied : undefined
+  }
+
+  /**
+   * Waits while running readers or keepers fetch the entries. The rest waits in the state folder.
+   */
+  async handOver(): Promise<void> {
+    await this.appended()
+    const report = (error: unknown): void => {
+      const line = { event: 'error', time: Date.now(), ...failureToJson(error) }
+      this.#output.write(line, this.#output.replies)
+    }
+    const limits = { signal: this.#signal, leastMs: 0 }
+    await Promise.all([...this.#open.values()].map((feed) => handOver(feed, limits).catch(report)))
   }
 
   /**

@@ -97,12 +97,12 @@ export class PipeSession {
   }
 
   /**
-   * Call it at the end of input. Resolves when the program's answers are sent, and its other
-   * commands are done.
+   * Call it at the end of input. Resolves when the program's answers are sent, its other
+   * commands are done, and running readers have its entries.
    */
   async finish(): Promise<void> {
     if (!this.#signal.aborted) this.#queries.warnOfSnapshots()
-    await Promise.all([this.#incoming.close(), this.commandsDone()])
+    await Promise.all([this.#incoming.close(), this.commandsDone(), this.#feeds.handOver()])
   }
 
   /** Resolves when each outgoing call and append has its last reply, and each record is logged. */

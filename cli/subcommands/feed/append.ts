@@ -7,6 +7,7 @@ import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { parseData } from '../../../src/json-lines/argument-parser.ts'
 import { type BadLine, isBlank, readLines } from '../../../src/json-lines/line-reader.ts'
 import { DeliveryError, type Feed, openFeed } from '../../../src/libraries/feeds/index.ts'
+import { type HandOverLimits, handOver } from '../../../src/pipe/hand-over.ts'
 import { formatDuration, parseDuration, SCAN_WAIT_MS } from '../../shared/flags.ts'
 import { findName, hintsOfSearch, withPeer } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
@@ -58,7 +59,7 @@ export function declareAppend(subcommand: Subcommand): void {
     prefix: ['feed'],
   })
   const [usual, long, scan] = [WAIT_MS, CONFIRM_MS, SCAN_WAIT_MS].map(formatDuration)
-  const wait = `time for other nodes (default ${usual}; ${long} with --confirm, ${scan} with --scan)`
+  const wait = `the most time for other nodes (default: while one makes progress, or else ${usual}; ${long} with --confirm, ${scan} with --scan)`
   withStore(subcommand, [
     ['--expires <duration>', 'readers skip it after this time', parseDuration],
     ['--confirm', 'fail unless a reader has finished it in time'],
@@ -68,8 +69,8 @@ export function declareAppend(subcommand: Subcommand): void {
     'after',
     `
 The entry is safe as soon as it is in the folder of --state. Before it ends, the
-command lets readers and keepers fetch all that waits there. If none is here,
-the entries leave with a later call.
+command waits while running readers and keepers fetch what is there. The rest
+leaves with a later call.
 
 Examples:
   lyre feed append farm 21.5 --state sensor
@@ -91,13 +92,13 @@ async function appendValues(
   const { confirm, memory, scan } = settings
   const { wait = confirm ? CONFIRM_MS : scan ? SCAN_WAIT_MS : WAIT_MS } = settings
 
-  const act = async (visit: Visit, timeoutMs: number) => {
+  const act = async (visit: Visit, limits: Omit<HandOverLimits, 'signal'>) => {
     const { lyre, signal, printJson, warn, printError } = visit
     const reader = settings.peer && { peer: await findName(visit, settings.peer) }
     const feed = await openFeed(lyre, name, feedOptions(settings))
 
     try {
-      const appender = appenderOf(feed, visit, { ...settings, ...reader, wait: timeoutMs })
+      const appender = appenderOf(feed, visit, { ...settings, ...reader, wait: limits.leastMs })
       let isEmpty = true
       const append: Append = (line) => {
         isEmpty = false
@@ -107,7 +108,7 @@ async function appendValues(
       if (word === '-') isWhole = await appendLines(linesOf(io, signal), append, visit)
       else await append(word)
 
-      const outcome = await handOver(feed, visit, timeoutMs, memory)
+      const outcome = await awaitFetch(feed, visit, limits, memory)
       const isFetched = outcome === true
       printJson({ reply: 'fetched', feed: name, isFetched })
 
@@ -156,7 +157,7 @@ async function appendValues(
       isOffline = true
       return 1
     }
-    return act(visit, wait)
+    return act(visit, { leastMs: wait, timeoutMs: settings.wait })
   })
   if (!isOffline) return code
 
@@ -164,7 +165,7 @@ async function appendValues(
   // reading.
   return visitFeeds(withoutNetwork(settings), io, async (visit) => {
     await startWhenFree(visit, name, wait)
-    return act(visit, 0)
+    return act(visit, { leastMs: 0, timeoutMs: 0 })
   })
 }
 
@@ -259,10 +260,10 @@ async function appendLines(
  * @returns false on timeout, on a signal, or if another process takes over; the error if entries
  *   were deleted first.
  */
-async function handOver(
+async function awaitFetch(
   feed: Feed,
   visit: Visit,
-  timeoutMs: number,
+  limits: Omit<HandOverLimits, 'signal'>,
   isInMemory = false,
 ): Promise<boolean | DeliveryError> {
   const { lyre, network } = visit
@@ -273,14 +274,14 @@ async function handOver(
   try {
     // Also wait in find() until all nodes have answered the beacon, so that the fastest reader does
     // not end the command early.
-    await Promise.all([
-      feed.fetched({ signal, timeoutMs }),
-      find(lyre, { network, timeoutMs, signal, poll: () => lyre.peers()[0] }).catch(() => {}),
+    const search = { network, timeoutMs: limits.leastMs, signal, poll: () => lyre.peers()[0] }
+    const [isFetched] = await Promise.all([
+      handOver(feed, { ...limits, signal }),
+      find(lyre, search).catch(() => {}),
     ])
-    return true
+    return isFetched
   } catch (error) {
     if (error instanceof DeliveryError) return error
-    if (error instanceof TimeoutError || error === signal.reason) return false
     throw error
   } finally {
     endWatch?.()

@@ -117,7 +117,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     this.#router = router
     this.#context = router.context
     this.#file = new PositionFile(this.#context, position, () => router.handleAcks())
-    this.#fetches = new FetchConfirmations(this.#context, router.logServer.progress, this.#waiters)
+    this.#fetches = new FetchConfirmations(this.#context, router.logServer, this.#waiters)
     this.#deliveries = new DeliveryConfirmations(this.#context, this.#waiters)
     this.#backlogWatch = new BacklogWatch(this.#context)
     this.#aside = new AsideStore(base.store, this.name)

@@ -12,7 +12,8 @@ import { captureSite, listNames, quoted, ResettableTimer, type Waiters, withSite
 import type { FeedContext } from './context.ts'
 import { DeliveryError } from './errors.ts'
 import { findLastEntries, type LastEntries } from './last-entries.ts'
-import type { EntryId } from './options.ts'
+import type { FeedLogServer } from './log-server.ts'
+import { type EntryId, leastMsOf } from './options.ts'
 import { settleGroup, type Wait, WaitGroups, Waits, type WaitTarget } from './pending-waits.ts'
 import type { LogSummary } from './store/types.ts'
 import type { FeedWaitOptions } from './types.ts'
@@ -21,11 +22,18 @@ const RECIPIENTS_MAX = 256
 /** Without `timeoutMs`, a wait fails after this time without progress. */
 const STALL_MS = 60_000
 const STALL_CHECK_MS = 2_000
+/**
+ * How long a command waits for a present node without progress. It outlasts an outage of the WiFi
+ * and the time between two acknowledgements.
+ */
+const HAND_OVER_STALL_MS = 20_000
+const HAND_OVER_CHECK_MS = 100
 const NOWHERE: Reach = { number: 0, readers: new Map() }
 
 /** What readers and keepers have fetched from the writer of a feed. */
 export class FetchConfirmations {
   readonly #context: FeedContext
+  readonly #logServer: FeedLogServer
   readonly #progress: FetchProgress
   readonly #waits: Waits
   readonly #groups = new WaitGroups()
@@ -44,9 +52,10 @@ export class FetchConfirmations {
   /** The entries appended since fetched() last checked for losses, with the epoch of the newest. */
   #unchecked: EpochRange | undefined
 
-  constructor(context: FeedContext, progress: FetchProgress, waiters: Waiters) {
+  constructor(context: FeedContext, logServer: FeedLogServer, waiters: Waiters) {
     this.#context = context
-    this.#progress = progress
+    this.#logServer = logServer
+    this.#progress = logServer.progress
     this.#waits = new Waits(context.clock, waiters, () => this.#handleChange())
     this.#openingTips = new Map(
       context.store.ownLogs().map(({ id, epochRanges }) => [id, tipOf(epochRanges)]),
@@ -74,7 +83,8 @@ export class FetchConfirmations {
   }
 
   /** See `Feed.fetched()`. */
-  async fetched({ signal, timeoutMs }: FeedWaitOptions, appends: Promise<unknown>): Promise<void> {
+  async fetched(options: FeedWaitOptions, appends: Promise<unknown>): Promise<void> {
+    const { signal, timeoutMs } = options
     const site = captureSite()
     await appends
     const appended = this.#unchecked
@@ -94,7 +104,8 @@ export class FetchConfirmations {
         this.#warnOfKeeper(goal.logId, goal.to)
         return undefined
       }
-      const stallTimer = timeoutMs === undefined ? this.#watchProgress(wait, goals) : undefined
+      const stallTimer =
+        timeoutMs === undefined ? this.#watch(wait, goals, leastMsOf(options)) : undefined
       try {
         await wait.wait({ signal, timeoutMs: timeoutMs ?? NEVER, site }, { poll, late })
       } finally {
@@ -151,8 +162,41 @@ export class FetchConfirmations {
     return search
   }
 
+  #watch(wait: Wait, goals: readonly WaitTarget[], leastMs: number | undefined): ResettableTimer {
+    return leastMs === undefined
+      ? this.#watchProgress(wait, goals)
+      : this.#watchHandOver(wait, goals, leastMs)
+  }
+
   /** Rejects the wait once no node has come closer to these goals for STALL_MS. */
   #watchProgress(wait: Wait, goals: readonly WaitTarget[]): ResettableTimer {
+    return this.#pollProgress(goals, STALL_CHECK_MS, (stillMs) => {
+      if (stillMs >= STALL_MS) wait.reject(this.#describeStall(goals, STALL_MS))
+    })
+  }
+
+  /** See `handOverOptions()`. */
+  #watchHandOver(wait: Wait, goals: readonly WaitTarget[], leastMs: number): ResettableTimer {
+    const { clock, links, reports } = this.#context
+    const leastAt = clock.now() + leastMs
+    return this.#pollProgress(goals, HAND_OVER_CHECK_MS, (stillMs) => {
+      if (clock.now() < leastAt) return
+      if (links.hasMetAll && this.#logServer.isServed) {
+        wait.reject(this.#describeLate(goals, 'yet'))
+      } else if (stillMs >= HAND_OVER_STALL_MS) {
+        const text = this.#describeStall(goals, HAND_OVER_STALL_MS)
+        reports.handleStalledHandOver(text)
+        wait.reject(text)
+      }
+    })
+  }
+
+  /** @param check gets the time since any node last came closer to the goals. */
+  #pollProgress(
+    goals: readonly WaitTarget[],
+    everyMs: number,
+    check: (stillMs: number) => void,
+  ): ResettableTimer {
     const { clock } = this.#context
     let progress = 0
     let progressAt = clock.now()
@@ -160,11 +204,15 @@ export class FetchConfirmations {
       const before = progress
       progress = goals.reduce((sum, goal) => sum + this.#progressTo(goal), 0)
       if (progress > before) progressAt = clock.now()
-      if (clock.now() - progressAt < STALL_MS) timer.within(STALL_CHECK_MS)
-      else wait.reject(this.#describeLate(goals, `after ${STALL_MS / 1_000} s without progress`))
+      timer.within(everyMs)
+      check(clock.now() - progressAt)
     })
-    timer.within(STALL_CHECK_MS)
+    timer.within(everyMs)
     return timer
+  }
+
+  #describeStall(goals: readonly WaitTarget[], stallMs: number): string {
+    return this.#describeLate(goals, `after ${stallMs / 1_000} s without progress`)
   }
 
   /** A figure that grows when any node gets further, and stays the same beyond the goal. */

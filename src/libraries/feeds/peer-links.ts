@@ -4,6 +4,7 @@
 
 import { cut, type Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
+import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import { freeBatches, freeEncoded } from '../../../protocol/feeds/batch-buffers.ts'
 import {
   decodeFeedMessage,
@@ -125,6 +126,12 @@ export class Links {
   /** The other nodes that have sent HELLO. */
   get members(): Member[] {
     return [...this.#links.values()].flatMap(({ member }) => member ?? [])
+  }
+
+  /** Whether each peer that has the feed open has sent its HELLO. */
+  get hasMetAll(): boolean {
+    const peers = this.#scope.lyre.peersInGroup(groupOfChannel(FEED_PREFIX + this.#reports.feed))
+    return peers.every(({ uuid }) => this.#links.get(uuid)?.member !== undefined)
   }
 
   /** The key under which a member's acknowledgements are stored, if it is a reader with a disk. */

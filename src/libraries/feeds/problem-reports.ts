@@ -173,6 +173,11 @@ export class FeedReports {
     this.#scope.emitWarning('feed-waiting', text, { quietMs: 0 })
   }
 
+  /** Warns that a command ends although a running reader or keeper lacks entries. */
+  handleStalledHandOver(text: string): void {
+    this.#scope.emitWarning('feed-waiting', text)
+  }
+
   /** Warns that the node is stopping while the read handler is still running. */
   handleCutOff(): void {
     const text = `the node stops before the reader of the feed ${this.feed} has finished its entry, which will come again: give stop() a longer lingerMs, and do not await it in the handler`

@@ -75,6 +75,55 @@ t.test('a cron job gets its entries to all readers, also those of earlier calls'
   for (const { values } of readers) t.same(values, [21.5, -3])
 })
 
+for (const [words, lineOf] of [
+  [['feed', 'append', 'farm', '-'], (value) => value],
+  [['pipe'], (value) => JSON.stringify({ append: 'farm', value })],
+]) {
+  const input = Array.from({ length: 60 }, (_, index) => `${lineOf(index)}\n`).join('')
+
+  /** Runs the command beside a reader whose handler takes this long. */
+  async function runBeside(t, handlerMs, { isRunning = true, flags = [] } = {}) {
+    const { simulation, on, open } = simulate(t)
+    const command = (text) =>
+      lyre([...words, ...flags, ...STATE], { simulation: on('till'), input: text })
+    const { node, feed } = await open('books')
+    let count = 0
+    void feed.read(async () => {
+      await new Promise((resolve) => node.clock.schedule(handlerMs, resolve))
+      count++
+    })
+    if (!isRunning) {
+      await command(`${lineOf(0)}\n`)
+      await simulation.runUntil(node.stop())
+    }
+    const beganAt = simulation.now
+    const ended = await command(input)
+    return { ...ended, count, seconds: Math.round((simulation.now - beganAt) / 1_000) }
+  }
+
+  t.test(`${words[0]} waits while a running reader makes progress`, async (t) => {
+    t.has(await runBeside(t, 1_000), { code: 0, count: 60 })
+  })
+
+  t.test(`${words[0]} gives up on a stuck reader, and ends with 0`, async (t) => {
+    const { code, seconds, text, errors } = await runBeside(t, 3_600_000)
+    t.same([code, seconds < 25], [0, true])
+    t.match(text + errors, 'after 20 s without progress')
+  })
+
+  t.test(`${words[0]} waits no longer for a quick or an absent reader`, async (t) => {
+    t.ok((await runBeside(t, 0)).seconds <= 1)
+    const { code, seconds } = await runBeside(t, 0, { isRunning: false })
+    t.same([code, seconds <= (words[0] === 'pipe' ? 1 : 6)], [0, true])
+  })
+
+  if (words[0] === 'pipe') continue
+  t.test('--wait limits the wait for a running reader', async (t) => {
+    const { code, seconds } = await runBeside(t, 1_000, { flags: ['--wait', '2s'] })
+    t.same([code, seconds <= 4], [0, true])
+  })
+}
+
 t.test('append stores its entry without a network, and waits for its folder', async (t) => {
   const { simulation, feed, open, startReader } = simulate(t)
   const offline = await feed('sensor', ['append', 'farm', '1', '--interface', 'wlan7'])
