@@ -71,6 +71,12 @@ export function doubtfulJumps(jumps: readonly ClockJump[], range: TimeRange): Cl
   })
 }
 
+/** Whether a range lacks doubtful entries of a jump that belong into it by the later clock. */
+export function leavesOut(range: TimeRange, { since, until, byMs }: ClockJump): boolean {
+  const mayBelong = since + byMs < range.until && until + byMs >= range.since
+  return mayBelong && !(since >= range.since && until < range.until)
+}
+
 function isBefore(savedAt: number, { since, until }: ClockJump, slackMs: number): boolean {
   return savedAt >= since - slackMs && savedAt <= until + slackMs
 }

@@ -115,7 +115,7 @@ export class Summarizer {
     const { time, writtenAt, savedAt, ageMs, value } = entry
     if (ageMs === undefined && savedAt !== undefined) {
       const { since = time, until = savedAt } = this.#unaged ?? {}
-      this.#unaged = { since: Math.min(since, time), until: Math.max(until, savedAt) }
+      this.#unaged = { since: Math.min(since, time, savedAt), until: Math.max(until, savedAt) }
     }
     if (this.#damage) this.#damage.until ??= time
     this.#lastAt = time

@@ -265,6 +265,13 @@ export class FetchScheduler {
     )
   }
 
+  /** Whether a holder has left with entries of an origin that the reader still lacks. */
+  lacks(origin: string): boolean {
+    const remote = this.#left.get(origin)
+    remote?.compare(this.#options.branchPositionsOf(origin))
+    return remote !== undefined && missingOf(remote, []) > 0
+  }
+
   /** @returns a function that names the writers whose newest entries of now are still unread. */
   watchUnread(): () => string[] {
     const goals = [...this.#sources.origins]

@@ -93,7 +93,12 @@ class FeedWorkbook {
     const count = this.#coverages.reduce((sum, one) => sum + one.count, 0)
     // Entries that have come since the summary would be in only one of the two sheets.
     const lastAt = Math.max(...this.#coverages.flatMap((one) => one.lastAt ?? []))
-    const same = { ...(count > 0 && { until: lastAt + 1 }), onCoverage() {}, onWarning() {} }
+    const same = {
+      ...(count > 0 && { until: lastAt + 1 }),
+      onCoverage() {},
+      onWarning() {},
+      onDoubt() {},
+    }
     if (count <= ROWS_MAX) {
       const parts = withinSheet(this.#entries(this.#read(same), count))
       return { name: 'Entries', parts, keyCount: 4 }

@@ -17,9 +17,10 @@ export async function awaitAnswers(
   lyre: Lyre,
   group: string | undefined,
   signal: AbortSignal,
+  timeoutMs?: number,
 ): Promise<Synced | undefined> {
   try {
-    const synced = await lyre.synced({ group, signal })
+    const synced = await lyre.synced({ group, signal, timeoutMs })
     return signal.aborted ? undefined : synced
   } catch (error) {
     const hasEnded = signal.aborted || error instanceof TimeoutError || error instanceof UsageError

@@ -4,11 +4,12 @@ import { existsSync } from 'node:fs'
 import { extname, isAbsolute } from 'node:path'
 import { InvalidArgumentError, Option } from 'commander'
 import { TimeFormat } from '../../../src/base/times.ts'
-import { sanitize } from '../../../src/base/wording.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { workbookOf } from '../../../src/formats/feed-workbook.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import {
   type ExportCoverage,
+  type ExportDoubt,
   type ExportFeedOptions,
   type ExportGap,
   exportFeed,
@@ -17,6 +18,7 @@ import {
 } from '../../../src/libraries/feeds/index.ts'
 import {
   type NodeSettings,
+  parseText,
   parseTime,
   withJson,
   withName,
@@ -24,7 +26,7 @@ import {
 } from '../../shared/flags.ts'
 import { withPeer } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import type { Subcommand } from '../../shared/subcommand.ts'
+import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
 import { perform, type VisitHooks, visit } from '../../shared/subcommand-runner.ts'
 import { control } from '../../terminal/control-characters.ts'
 import { writeWhole } from './whole-file.ts'
@@ -38,10 +40,13 @@ interface ExportSettings extends NodeSettings {
   readonly output?: string
   readonly titles?: true
   readonly peer?: string
+  readonly allowAbsent?: readonly string[]
 }
 
 /** Lines of JSON are written in pieces of about this length. */
 const PIECE_LENGTH = 32_768
+/** The exit code of an export that may be incomplete. */
+const UNCERTAIN = 3
 const EXTENSIONS = ['.csv', '.ndjson', '.xlsx']
 
 /** Declares the flags and the action of `lyre feed export`. */
@@ -69,6 +74,11 @@ export function declareExport(subcommand: Subcommand): void {
     )
     .option('--output <file>', 'write a file: .csv, .ndjson or .xlsx', parseOutput)
     .option('--titles', "give a workbook the titles and units of the logger's schema")
+    .option(
+      '--allow-absent <name>',
+      'accept that this writer is off, without a goodbye; repeatable',
+      commaSeparated(parseText),
+    )
   withPeer(subcommand, 'the name of the logger, if there are several')
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
@@ -80,8 +90,11 @@ The column time is from the logger's clock where possible, and writtenAt from
 the writer's. A summary has the count of entries, the minimum, mean, maximum
 and sum of each number, and the share of each boolean that was true.
 
-Standard error says what the export has of each writer. The command names each
-gap that can touch the range, and then exits with 1.
+Standard error says what the export has of each writer.
+
+Exit codes: 0: complete; 1: it has a gap, or has failed; 2: wrong usage; 3: it
+may be incomplete, because a writer has vanished or a reboot has misdated
+entries. It also writes an export that has a gap or may be incomplete.
 
 Examples:
   lyre feed export readings --since 2026-06-01 --until 2026-07-01
@@ -144,10 +157,11 @@ function parseOutput(path: string): string {
 async function print(
   lyre: Lyre,
   { output, errors, signal, printJson, warn }: VisitHooks & Pick<ProcessIo, 'errors'>,
-  { since, until, every, invalid, json, titles, output: path }: ExportSettings,
+  { since, until, every, invalid, json, titles, output: path, allowAbsent = [] }: ExportSettings,
   source: ExportFeedOptions,
 ): Promise<number> {
   const gaps: ExportGap[] = []
+  const doubts: ExportDoubt[] = []
   const coverages: ExportCoverage[] = []
   const options: ExportFeedOptions = {
     ...source,
@@ -158,6 +172,9 @@ async function print(
     signal,
     onGap: (gap) => gaps.push(gap),
     onCoverage: (coverage) => coverages.push(coverage),
+    onDoubt(doubt) {
+      if (doubt.cause !== 'absent' || !allowAbsent.includes(doubt.writer ?? '')) doubts.push(doubt)
+    },
     onWarning(text) {
       warn(sanitize(text))
       printJson({ event: 'warning', time: Date.now(), code: 'export-uncertain', text })
@@ -186,7 +203,16 @@ async function print(
     warn(sanitize(gap.text))
     printJson({ event: 'gap', time: Date.now(), ...gap })
   }
-  return gaps.length === 0 ? 0 : 1
+  if (gaps.length > 0) return 1
+  if (doubts.length === 0) return 0
+  warn(sanitize(describeDoubts(doubts)))
+  return UNCERTAIN
+}
+
+function describeDoubts(doubts: readonly ExportDoubt[]): string {
+  const absent = doubts.flatMap(({ cause, writer = '' }) => (cause === 'absent' ? writer : []))
+  if (absent.length === 0) return 'the export may lack misdated entries: widen the range'
+  return `the export may lack entries of ${listNames(absent)}: export again when they are back, or accept that with --allow-absent NAME`
 }
 
 function textsOf(lyre: Lyre, options: ExportFeedOptions, isJson: boolean): AsyncIterable<string> {

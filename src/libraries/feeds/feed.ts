@@ -462,6 +462,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
       await this.#file.close()
       for (const { code, advice, site } of this.#unfetched())
         usageWarningsOf(scope.lyre).warn(code, advice, site)
+      this.#router.logServer.announceTips()
       this.#router.logServer.announce(undefined, true)
       scope.close()
       await peerStates.save()

@@ -26,6 +26,7 @@ export { findFeeds, listFeeds } from './status.ts'
 export type {
   AppendOptions,
   ExportCoverage,
+  ExportDoubt,
   ExportGap,
   Feed,
   FeedEntry,

@@ -172,6 +172,15 @@ export class FeedLogServer {
     for (const peer of peers ?? []) void this.#serve(peer)
   }
 
+  /** Tells the pullers what they lack when the feed closes, so that no export looks complete. */
+  announceTips(): void {
+    const { store, links } = this.#context
+    if (this.isServed) return
+    for (const { id } of store.ownLogs()) {
+      for (const { uuid } of links.members) this.#announcer.announceLog(uuid, id)
+    }
+  }
+
   /** See `AnnouncerOptions.logs`. */
   #logsWith(ids: Iterable<string> | undefined): readonly LogSummary[] {
     const { store } = this.#context

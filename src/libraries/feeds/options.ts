@@ -105,16 +105,25 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
 /** The options of read(), after their checks. */
 export interface ReadSettings extends Omit<ReadOptions, 'from'> {
   readonly from: 'start' | 'now' | EntryId | undefined
-  /** See `ARCHIVE_OPTIONS`. */
+  /** See `archiveOptions()`. */
   readonly isArchive: boolean
+  readonly onWriter: WriterListener | undefined
   /** See `tailOptions()`. */
   readonly tailCount: number | undefined
 }
 
-const IS_ARCHIVE = Symbol('isArchive')
+/**
+ * Called when a peer announces entries that it has written.
+ * @param isLacking tells, after the peer has left, whether the reader still lacks some of them.
+ */
+export type WriterListener = (uuid: string, isLacking: () => boolean) => void
+
+const ON_WRITER = Symbol('onWriter')
 
 /** Marks the read() of saveFeed(), which also takes entries that earlier readers have handled. */
-export const ARCHIVE_OPTIONS: object = { [IS_ARCHIVE]: true }
+export function archiveOptions(onWriter: WriterListener): object {
+  return { [ON_WRITER]: onWriter }
+}
 
 const TAIL_COUNT = Symbol('tailCount')
 
@@ -159,11 +168,12 @@ export function readSettingsOf(options: ReadOptions): ReadSettings {
     if (ms !== undefined && ms !== Number.POSITIVE_INFINITY) checkNumber(name, ms, { min: 0 })
   }
 
-  const isArchive = IS_ARCHIVE in options
+  const onWriter = ON_WRITER in options ? (options[ON_WRITER] as WriterListener) : undefined
   const rest = {
     signal: checkSignal(options.signal),
     peek,
-    isArchive,
+    isArchive: onWriter !== undefined,
+    onWriter,
     tailCount: TAIL_COUNT in options ? Number(options[TAIL_COUNT]) : undefined,
     revoked,
     orderWaitMs,

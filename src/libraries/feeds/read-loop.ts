@@ -125,6 +125,7 @@ export class ReadLoop {
       from,
       peek,
       isArchive,
+      onWriter,
       tailCount,
       revoked,
       orderWaitMs,
@@ -198,9 +199,10 @@ export class ReadLoop {
       this.#heard.set(uuid, true)
       this.#startPosition.handleHave(have)
       if (tailCount !== undefined) skipToTail(position, have, tailCount)
-      for (const { origin, isOwn } of have.logs) {
-        if (isTransient && isOwn) this.#transient.set(origin, true)
-      }
+      const origins = have.logs.flatMap(({ origin, isOwn }) => (isOwn ? origin : []))
+      for (const origin of isTransient ? origins : []) this.#transient.set(origin, true)
+      const isLacking = () => origins.some((origin) => this.fetchDriver.scheduler.lacks(origin))
+      if (origins.length > 0) onWriter?.(uuid, isLacking)
     }
   }
 

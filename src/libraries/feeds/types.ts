@@ -155,6 +155,19 @@ export interface ExportGap extends ArchiveGap {
   readonly text: string
 }
 
+/** A reason why an export may lack entries, although it shows no gap. */
+export interface ExportDoubt {
+  /**
+   * `absent`: a writer has vanished without a goodbye, or with entries that the logger lacks.
+   * `misdated`: entries whose time is unknown after a reboot were left out.
+   */
+  readonly cause: 'absent' | 'misdated'
+  /** Undefined if the logger's own clock was wrong. */
+  readonly writer: string | undefined
+  /** The text of its warning. */
+  readonly text: string
+}
+
 /** What an export has of one writer. Times are milliseconds since 1970. */
 export interface ExportCoverage {
   readonly writer: string

@@ -42,6 +42,20 @@ t.test('--output writes the format of its extension, also with a gap', async (t)
   t.match(readFileSync(`${to}/a.ndjson`, 'utf8'), /^\{"event":"summary".*"moisture":\{"count":/)
 })
 
+t.test('it exits with 3 if a writer has vanished, unless that is allowed', async (t) => {
+  const { folder, run } = copySample(t)
+  const to = newFolder(t)
+  writeFileSync(`${folder}/.writers`, '{"version":1,"writers":[["bed",0]]}')
+  for (const name of ['a.csv', 'a.xlsx']) {
+    const ended = await run('--output', `${to}/${name}`, '--allow-absent', 'door')
+    t.match(ended, { code: 3, errors: /entries of bed: .*--allow-absent NAME/ })
+  }
+  t.same(readdirSync(to), ['a.csv', 'a.xlsx'])
+  t.match(await run('--allow-absent', 'door,bed'), { code: 0, errors: 'bed is offline' })
+  writeFileSync(`${folder}/.00000002.used`, '')
+  t.match(await run(), { code: 1 })
+})
+
 t.test('a failed export leaves the earlier file as it was', async (t) => {
   const to = newFolder(t)
   const run = (name) => lyre(['feed', 'export', `${to}/none`, '--output', `${to}/${name}`])

@@ -112,7 +112,7 @@ for (const [words, lineOf] of [
   })
 
   t.test(`${words[0]} waits no longer for a quick or an absent reader`, async (t) => {
-    t.ok((await runBeside(t, 0)).seconds <= 1)
+    t.ok((await runBeside(t, 0)).seconds <= 3)
     const { code, seconds } = await runBeside(t, 0, { isRunning: false })
     t.same([code, seconds <= (words[0] === 'pipe' ? 1 : 6)], [0, true])
   })

@@ -1,7 +1,7 @@
 // Both ends of the call with which a logger answers for its archive. Services are loaded only when
 // needed, because most programs with a feed are small sensors. Spec: storage.md.
 
-import { fromUtf8, utf8 } from '../../../../protocol/base/bytes.ts'
+import { fromUtf8, type Uuid, utf8 } from '../../../../protocol/base/bytes.ts'
 import { parseForeignJson } from '../../../../protocol/base/untrusted-json.ts'
 import { groupOfChannel } from '../../../../protocol/channels/channels.ts'
 import type { Pending } from '../../../../protocol/feeds/archive-gaps.ts'
@@ -24,6 +24,7 @@ import { savedNameOf } from './archive-ids.ts'
 import { type ArchiveQuery, checkEvery, type ExportPart } from './export-parts.ts'
 import { readFolder } from './folder-export.ts'
 import { SummaryTurn } from './summary-turn.ts'
+import type { WriterContacts } from './writer-contacts.ts'
 
 interface ArchiveMethods {
   /** Each value is an ExportPart as JSON, which is faster than the exact encoding of calls. */
@@ -51,17 +52,23 @@ export function loadServices(): Promise<typeof Services> {
 }
 
 /** Serves a folder until the result closes, the node stops, or it serves that feed again. */
-export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Promise<Scope> {
+export async function serveArchive(
+  lyre: Lyre,
+  source: Feed,
+  folder: string,
+  writerContacts: WriterContacts,
+): Promise<Scope> {
   const { defineService, serve } = await loadServices()
   const feed = source.name
   const served = servedBy(lyre)
   served.get(feed)?.scope.close()
 
   async function* read(query: ArchiveQuery): AsyncGenerator<ExportPart> {
+    const silent = await findSilent(scope, feed)
     const pending = await findPending(scope, source)
-    const names = new Map(
-      [lyre, ...lyre.peers()].map(({ uuid, name }) => [uuid, savedNameOf(lyre, name)]),
-    )
+    const contacts = writerContacts.snapshot(silent)
+    const answering = [lyre, ...lyre.peers()].filter(({ uuid }) => !silent.includes(uuid))
+    const names = new Map(answering.map(({ uuid, name }) => [uuid, savedNameOf(lyre, name)]))
     const present = new Set(names.values())
     const owners = new Map<string, string>()
     for (const [epoch, uuid] of (source instanceof OpenFeed && source.owners) || []) {
@@ -71,7 +78,7 @@ export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Pr
     const refused = source instanceof OpenFeed ? source.refusedWriters : []
     const schema = source instanceof OpenFeed ? jsonSchemaOf(source.schema) : undefined
     const turn = new SummaryTurn(scope)
-    const view = { pending, present, owners, refused, schema, turn }
+    const view = { pending, present, contacts, owners, refused, schema, turn }
     yield* turn.during(readFolder(lyre, folder, query, view))
   }
   const serving = serve(lyre, defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed), {
@@ -96,10 +103,17 @@ export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Pr
   return scope
 }
 
+/** A writer that is out of reach stays a peer for half a minute. */
+async function findSilent({ lyre, signal }: Scope, feed: string): Promise<Uuid[]> {
+  const group = groupOfChannel(FEED_PREFIX + feed)
+  const timeoutMs = lyre.isSearching() ? undefined : CATCH_UP_MS
+  const synced = await awaitAnswers(lyre, group, signal, timeoutMs)
+  return synced?.missing.map(({ uuid }) => uuid) ?? []
+}
+
 async function findPending({ lyre, signal }: Scope, feed: Feed): Promise<Pending> {
   // An application may pass a wrapper of the feed.
   if (!(feed instanceof OpenFeed)) return []
-  if (lyre.isSearching()) await awaitAnswers(lyre, groupOfChannel(FEED_PREFIX + feed.name), signal)
 
   const lateAt = lyre.clock.now() + CATCH_UP_MS
   let unread = feed.watchUnread()

@@ -58,8 +58,10 @@ export class EntryFilter {
   #compare(entry: EntryHead, count: number): boolean {
     const { time, writtenAt, savedAt = time, ageMs, writer } = entry
     const isInside = this.#includes(time)
-    const { since } = this.#range
-    if (ageMs === undefined && time < since && savedAt >= since)
+    // An entry that was saved within the range cannot be from after it.
+    const mayBelong =
+      time < this.#range.since ? savedAt >= this.#range.since : this.#includes(savedAt)
+    if (ageMs === undefined && !isInside && mayBelong)
       this.unaged.set(writer, (this.unaged.get(writer) ?? 0) + count)
 
     const offsetMs = clockOffsetOf(entry)

@@ -19,10 +19,10 @@ import {
   usageWarningsOf,
 } from '../../kit.ts'
 import { IncompleteExportError } from '../errors.ts'
-import type { ExportCoverage, ExportGap, SummaryRow } from '../types.ts'
+import type { ExportCoverage, ExportDoubt, ExportGap, SummaryRow } from '../types.ts'
 import { askLogger } from './archive-service.ts'
 import { EntryTable } from './entry-table.ts'
-import { describeCoverage, describeGap, warningOf } from './export-notes.ts'
+import { describeCoverage, describeGap, doubtIn, warningOf } from './export-notes.ts'
 import { checkEvery, type ExportPart } from './export-parts.ts'
 import { readFolder } from './folder-export.ts'
 import { SummaryTable } from './summary-table.ts'
@@ -56,8 +56,10 @@ export interface ExportFeedOptions {
   readonly onGap?: ((gap: ExportGap) => void) | undefined
   /** Gets what the export has of each writer, after the last entry. */
   readonly onCoverage?: ((coverage: ExportCoverage) => void) | undefined
-  /** Gets each doubt, such as two clocks that disagree. Default: a warning of the node. */
+  /** Gets each warning, such as two clocks that disagree. Default: a warning of the node. */
   readonly onWarning?: ((text: string) => void) | undefined
+  /** Is also called for each warning which means that the export may be incomplete. */
+  readonly onDoubt?: ((doubt: ExportDoubt) => void) | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -85,6 +87,7 @@ const OPTIONS = {
   onGap: true,
   onCoverage: true,
   onWarning: true,
+  onDoubt: true,
   signal: true,
 } as const
 
@@ -134,6 +137,7 @@ export function openExport(lyre: Lyre, given: ExportFeedOptions): () => AsyncGen
   const {
     onGap,
     onCoverage,
+    onDoubt,
     onWarning = (text) => usageWarningsOf(lyre).warn('export-uncertain', text, site, text),
   } = options
 
@@ -145,6 +149,8 @@ export function openExport(lyre: Lyre, given: ExportFeedOptions): () => AsyncGen
       signal?.throwIfAborted()
       const warning = warningOf(part, times)
       if (warning) onWarning(warning)
+      const doubt = doubtIn(part, query)
+      if (warning && doubt) onDoubt?.({ ...doubt, text: warning })
       if (part.gap) gaps.push({ ...part.gap, text: describeGap(part.gap, times) })
       const { coverage } = part
       if (coverage) onCoverage?.({ ...coverage, text: describeCoverage(coverage, times) })

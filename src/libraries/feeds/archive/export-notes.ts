@@ -1,10 +1,11 @@
 // Says in words what an export covers and lacks, and where two clocks disagree.
 
-import type { ClockJump } from '../../../../protocol/feeds/archive-clock.ts'
+import { type ClockJump, leavesOut } from '../../../../protocol/feeds/archive-clock.ts'
+import type { TimeRange } from '../../../../protocol/feeds/archive-coverage.ts'
 import type { ArchiveGap } from '../../../../protocol/feeds/archive-gaps.ts'
 import { FIELDS_MAX } from '../../../../protocol/feeds/archive-summary.ts'
 import type { TimeFormat } from '../../kit.ts'
-import type { ExportCoverage } from '../types.ts'
+import type { ExportCoverage, ExportDoubt } from '../types.ts'
 import type { ClockMismatch, ExportPart } from './export-parts.ts'
 import { fileNameOf } from './folder.ts'
 
@@ -85,8 +86,18 @@ export function warningOf(
     return `this archive ${edge.side} at ${times.format(edge.at)}, so entries beyond that are in another folder, or were never saved`
   return (
     unaged &&
-    `a reboot has hidden the age of ${entriesOf(unaged.count)} of ${unaged.writer}, which its clock dates before this range. If that clock was behind, they may belong here: widen the range to get them`
+    `a reboot has hidden the age of ${entriesOf(unaged.count)} of ${unaged.writer}, which its clock dates outside this range. If that clock was wrong, they may belong here: widen the range to get them`
   )
+}
+
+/** Why the warning in a part means that the export may be incomplete. Undefined if it does not. */
+export function doubtIn(
+  { absent, unaged, jump }: ExportPart,
+  range: TimeRange,
+): Omit<ExportDoubt, 'text'> | undefined {
+  if (absent && !absent.isSettled) return { cause: 'absent', writer: absent.writer }
+  if (unaged) return { cause: 'misdated', writer: unaged.writer }
+  return jump && leavesOut(range, jump) ? { cause: 'misdated', writer: undefined } : undefined
 }
 
 function describeJump({ until, byMs, doubtCount }: ClockJump, times: TimeFormat): string {

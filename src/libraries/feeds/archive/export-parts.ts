@@ -76,12 +76,17 @@ export interface ExportPart {
   readonly invalid?: { readonly writer: string; readonly count: number }
   /** The values have more fields than the summary has figures for. */
   readonly hasMoreFields?: true
-  /** Entries without an age that were written before the range, and saved after its start. */
+  /** Entries without an age that their writer dates outside the range, which may be wrong. */
   readonly unaged?: { readonly writer: string; readonly count: number }
   /** The range goes beyond this end of the folder, and the feed may have more entries there. */
   readonly edge?: { readonly side: 'begins' | 'ends'; readonly at: number }
   /** A writer that is offline, and can have more entries of the range than its last saved one. */
-  readonly absent?: { readonly writer: string; readonly lastAt: number }
+  readonly absent?: {
+    readonly writer: string
+    readonly lastAt: number
+    /** It has said goodbye, or was in reach until the end of the range. */
+    readonly isSettled?: true
+  }
 }
 
 /** A writer that fell silent this long before a range counts as retired. */

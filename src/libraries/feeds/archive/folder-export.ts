@@ -11,7 +11,7 @@ import {
 } from '../../../../protocol/feeds/archive-gaps.ts'
 import { readEntryLine, type SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
 import { refusedGaps } from '../../../../protocol/feeds/archive-refusals.ts'
-import { findRenames, type Rename } from '../../../../protocol/feeds/archive-renames.ts'
+import { findRenames } from '../../../../protocol/feeds/archive-renames.ts'
 import { FIELDS_MAX, type FieldPath, touches } from '../../../../protocol/feeds/archive-summary.ts'
 import { type Disk, isMissing, type Lyre } from '../../kit.ts'
 import { ArchiveIndex } from './archive-index.ts'
@@ -26,11 +26,13 @@ import { InvalidEntries } from './invalid-entries.ts'
 import { refusedRunsIn } from './refused-entries.ts'
 import { totalsIn } from './saved-totals.ts'
 import type { SummaryTurn } from './summary-turn.ts'
+import { type Contact, contactsIn } from './writer-contacts.ts'
 
 /** What a logger knows beyond its folder. */
 interface LoggerView {
   readonly pending: Pending
   readonly present: ReadonlySet<string>
+  readonly contacts: ReadonlyMap<string, Contact>
   /** The present writers that lack the right to append. */
   readonly refused: readonly string[]
   /** The names of the present writers, by their epochs. */
@@ -102,7 +104,12 @@ export async function* readFolder(
   for (const refused of logger?.refused ?? []) yield { refused }
   for (const gap of gaps) yield { gap }
   if (gaps.length === 0) yield* edgesOf(outline, query)
-  if (logger) yield* absencesOf(outline, query, logger, renames)
+
+  const contacts = logger?.contacts ?? (await contactsIn(disk, folder))
+  const isAbsent = (writer: string): boolean =>
+    (logger ? !logger.present.has(writer) : typeof contacts.get(writer) === 'number') &&
+    !renames.some(({ from }) => from === writer)
+  yield* absencesOf(outline, query, contacts, isAbsent)
 }
 
 async function* awaitMemory({ digest, turn }: Reading): AsyncGenerator<ExportPart> {
@@ -183,13 +190,15 @@ async function addSilentWriters(
 function* absencesOf(
   { files }: FolderOutline,
   { since, until }: TimeRange,
-  { present }: LoggerView,
-  renames: readonly Rename[],
+  contacts: ReadonlyMap<string, Contact>,
+  isAbsent: (writer: string) => boolean,
 ): Generator<ExportPart> {
   const stretches = files.flatMap((file) => file.stretches)
   for (const [writer, lastAt] of new Map(stretches.map((one) => [one.writer, one.lastAt]))) {
-    if (present.has(writer) || renames.some(({ from }) => from === writer)) continue
-    if (lastAt < until && lastAt > since - RETIRED_MS) yield { absent: { writer, lastAt } }
+    if (!isAbsent(writer) || lastAt >= until || lastAt <= since - RETIRED_MS) continue
+    const contact = contacts.get(writer)
+    const isSettled = contact === 'goodbye' || (typeof contact === 'number' && contact >= until)
+    yield { absent: { writer, lastAt, ...(isSettled && { isSettled }) } }
   }
 }
 

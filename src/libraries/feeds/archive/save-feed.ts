@@ -10,11 +10,12 @@ import {
   UsageError,
 } from '../../kit.ts'
 import { handlerOf } from '../bulk-handler.ts'
-import { ARCHIVE_OPTIONS } from '../options.ts'
+import { archiveOptions } from '../options.ts'
 import type { Feed, FeedGap, SaveFeedOptions } from '../types.ts'
 import { FeedArchive } from './archive.ts'
 import { ArchiveLock } from './archive-lock.ts'
 import { serveArchive } from './archive-service.ts'
+import { WriterContacts } from './writer-contacts.ts'
 
 const BYTES_MIN = 64 * 2 ** 10
 /** An archive can take entries out of order, so a dead sensor must not hold back newer ones. */
@@ -56,23 +57,27 @@ export async function saveFeedWith(
 
   const lock = new ArchiveLock(lyre.disk, storage, folder)
   const archive = new FeedArchive(lyre, folder, lock)
+  const contacts = new WriterContacts(lyre, folder)
   const handleGap = (gap: FeedGap): void => archive.handleGap(gap)
   busy.add(folder)
 
   try {
+    await contacts.load()
     // It stays open after a failure, because users need their files most when the disk is full.
-    const serving = serves ? await serveArchive(lyre, feed, folder) : undefined
+    const serving = serves ? await serveArchive(lyre, feed, folder, contacts) : undefined
     const isRewound = from !== undefined && from !== 'now'
     await archive.load(bytesMax, { isRewound, isNewReader: feed.readerName === undefined })
     feed.on('gap', handleGap)
+    const own = archiveOptions((uuid, isLacking) => contacts.handleWriter(uuid, isLacking))
     await feed.read(
       handlerOf((entries, addressing) => archive.save(entries, addressing)),
-      { ...ARCHIVE_OPTIONS, signal, from, orderWaitMs, idleMs, revoked },
+      { ...own, signal, from, orderWaitMs, idleMs, revoked },
     )
     await archive.save([])
     serving?.close()
   } finally {
     feed.off('gap', handleGap)
+    await contacts.close()
     await archive.close()
     lock.release()
     busy.delete(folder)
