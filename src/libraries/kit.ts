@@ -17,6 +17,7 @@ export {
   checkType,
   shown,
 } from '../base/argument-checks.ts'
+export type { AsJson, PartlyJson } from '../base/as-json.ts'
 export { isOn } from '../base/boolean-settings.ts'
 export { type BulkWriter, bulkWritersOf } from '../base/bulk-writer.ts'
 export { CALENDAR_UNITS, Calendar, type CalendarUnit } from '../base/calendar.ts'

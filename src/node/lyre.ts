@@ -20,6 +20,7 @@ import {
   isVisitor,
 } from '../../protocol/zre/zre.ts'
 import { checkObject, checkSignal, checkType } from '../base/argument-checks.ts'
+import type { AsJson } from '../base/as-json.ts'
 import { captureSite } from '../base/call-site.ts'
 import { noteLogged } from '../base/failure-observer.ts'
 import type { Content } from '../base/message-content.ts'
@@ -428,8 +429,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * that it subscribes to. From the end of start() on, the list has the values of all nodes that
    * have answered. findValues() also names those that have not.
    */
-  values<Value = unknown>(key?: string): PeerValue<Value>[] {
-    return this.#node.openLists().snapshot(this.#listOfValues<Value>(key))
+  values<Value = unknown>(key?: string): PeerValue<AsJson<Value>>[] {
+    return this.#node.openLists().snapshot(this.#listOfValues<AsJson<Value>>(key))
   }
 
   /**
@@ -439,8 +440,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   findValues<Value = unknown>(
     key?: string,
     options: FindOptions = {},
-  ): Promise<Found<PeerValue<Value>>> {
-    return this.#node.openLists().find(this.#listOfValues<Value>(key), options)
+  ): Promise<Found<PeerValue<AsJson<Value>>>> {
+    return this.#node.openLists().find(this.#listOfValues<AsJson<Value>>(key), options)
   }
 
   #listOfValues<Value>(key: string | undefined): List<PeerValue<Value>> {

@@ -3,7 +3,7 @@
 
 import { createLyre, disk, loadFile, typedGroup } from 'lyre'
 import * as browser from 'lyre/browser'
-import { exportFeed } from 'lyre/feeds'
+import { exportFeed, type Feed, openFeed } from 'lyre/feeds'
 import { whileLeader } from 'lyre/leaders'
 import { openMap } from 'lyre/maps'
 import { all, collect, defineService, inferService, type Reply, serve } from 'lyre/services'
@@ -107,3 +107,51 @@ const orders = typedGroup(lyre, 'orders', z.object({ id: z.string().transform(Nu
 orders.subscribe(({ value }) => value.id.toFixed())
 // Error: 'idd'
 orders.shout({ idd: '7' })
+
+// Readers get a Date as a string, unless a validator restores it.
+interface Passing {
+  bib: number
+  at: Date
+  splits?: readonly { at: Date | null }[]
+  lap: [Date, number]
+}
+const passing: Passing = { bib: 7, at: new Date(), lap: [new Date(), 1] }
+const passings = await openFeed<Passing>(lyre, 'passings', { syncMs: 5 })
+await passings.append(passing)
+await passings.read(({ value }) => [
+  value.at.length,
+  value.splits?.[0]?.at?.length,
+  value.lap[1] + 1,
+])
+// Error: 'getTime'
+await passings.read(({ value }) => value.lap[0].getTime())
+// Error: 'getTime'
+for await (const { value } of exportFeed<Passing>(lyre, { feed: 'passings' })) value.at.getTime()
+// Error: 'getTime'
+lyre.values<Date>('start')[0]?.value.getTime()
+// Error: 'getTime'
+void (await lyre.findValues<Passing>('last')).items[0]?.value.at.getTime()
+const race = await openMap<Passing>(lyre, 'race')
+await race.set('7', passing)
+await race.update('7', (old) => ({ ...old, bib: old.at.length }))
+await race.update('7', (old) => ({ ...old, at: new Date() }))
+// Error: 'getTime'
+race.get('7')?.at.getTime()
+// Error: 'getTime'
+race.watch('*', ({ value }) => value?.at.getTime())
+
+const schema = z.object({ at: z.coerce.date<Date>() })
+await (await openFeed(lyre, 'starts', { schema })).read(({ value }) => value.at.getTime())
+const starts = await openMap(lyre, 'starts', { schema })
+starts.get('7')?.at.getTime()
+// Error: 'getTime'
+await starts.update('7', (old) => ({ at: new Date(old.at.getTime()) }))
+// Error: 'shema'
+await openFeed(lyre, 'starts', { shema: schema })
+
+// Other types stay as they are.
+type Json = null | boolean | number | string | Json[] | { [key: string]: Json }
+export const any: Feed<Json> = await openFeed<Json>(lyre, 'any')
+export const bytes: Feed<Uint8Array> = await openFeed<Uint8Array>(lyre, 'bytes')
+export const named: Feed<{ bib: number }> = await openFeed(lyre, 'named')
+export const plain: Feed = await openFeed(lyre, 'plain')

@@ -187,7 +187,7 @@ class TabMap implements BrowserMap {
    * Updates run one at a time, because the replica shows a write only after the server has
    * confirmed it.
    */
-  async update<Value>(key: string, change: (value: Value) => Value): Promise<void> {
+  async update(key: string, change: (value: never) => unknown): Promise<void> {
     this.#checkWritable(key)
     if (typeof change !== 'function') throw new UsageError('update() needs a function')
     await this.#updates.take(() => {
@@ -195,7 +195,7 @@ class TabMap implements BrowserMap {
       if (value === undefined) {
         throw new MapError('no-value', `${key} has no value: create it with set()`, [key])
       }
-      const changed = change(structuredClone(value) as Value)
+      const changed = change(structuredClone(value) as never)
       if (changed === undefined || changed instanceof Promise) {
         throw new UsageError(
           `the function of update() has to return the new value of ${key} at once`,

@@ -5,7 +5,7 @@
 
 import { createAsyncStore } from '../../host/system/async-store.ts'
 import { systemHost } from '../../host/system/index.ts'
-import type { Lyre } from '../kit.ts'
+import type { AsJson, Lyre } from '../kit.ts'
 import { checkNode } from '../kit.ts'
 import { saveFeedWith } from './archive/save-feed.ts'
 import type { HandlerCalls } from './context.ts'
@@ -52,7 +52,8 @@ const calls: HandlerCalls = createAsyncStore<object>
  * feed closes when the node stops.
  * @param name 1 to 128 bytes of UTF-8 without control characters. Nodes with the same name share
  *   the feed.
- * @typeParam Value what the entries are. Only the option `schema` checks that.
+ * @typeParam Value what the entries are. Only the option `schema` checks that. Without one, readers
+ *   get a Date as a string.
  * @typeParam Input what append() takes, if the `schema` has defaults or transforms.
  * @throws UsageError if an argument is wrong, the node has no `state` or is stopping, or the feed
  *   is open; the errors of start() and of the disk.
@@ -60,9 +61,16 @@ const calls: HandlerCalls = createAsyncStore<object>
 export function openFeed<Value = unknown, Input = Value>(
   lyre: Lyre,
   name: string,
-  options: FeedOptions<Value, Input> = {},
-): Promise<Feed<Value, Input>> {
-  return openFeedWith<Value, Input>(calls, lyre, name, options)
+  options?: Omit<FeedOptions, 'schema'> & { readonly schema?: undefined },
+): Promise<Feed<AsJson<Value>, Input>>
+/** Opens a feed whose readers get what its `schema` returns. */
+export function openFeed<Value = unknown, Input = Value>(
+  lyre: Lyre,
+  name: string,
+  options?: FeedOptions<Value, Input>,
+): Promise<Feed<Value, Input>>
+export function openFeed(lyre: Lyre, name: string, options: FeedOptions = {}): Promise<Feed> {
+  return openFeedWith(calls, lyre, name, options)
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 
 import { sha256 } from '../../host/system/hash.ts'
-import type { KeySchemas, Lyre, StandardSchema } from '../kit.ts'
+import type { AsJson, KeySchemas, Lyre, StandardSchema } from '../kit.ts'
 import { checkNode } from '../kit.ts'
 import { openMapWith } from './open.ts'
 import { readHeld } from './quarantined-entries.ts'
@@ -55,9 +55,15 @@ export function openMap<Keys extends KeySchemas = KeySchemas>(
   options?: MapOptions<Keys>,
 ): Promise<SharedMap<Keys>>
 /**
- * Opens a map whose values all have one type: `openMap<string>(lyre, name)`. With the option
- * `schema`, they are also checked.
+ * Opens a map whose values all have one type: `openMap<string>(lyre, name)`. Readers get a Date as
+ * a string.
  */
+export function openMap<Value>(
+  lyre: Lyre,
+  name: string,
+  options?: Omit<MapOptions, 'keys'> & { readonly keys?: undefined; readonly schema?: undefined },
+): Promise<SharedMap<{ readonly '*': StandardSchema<Value, AsJson<Value>> }>>
+/** Opens a map whose values are all checked by the option `schema`. */
 export function openMap<Value, Output = Value>(
   lyre: Lyre,
   name: string,

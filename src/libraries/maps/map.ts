@@ -200,7 +200,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
     await this.#writes.write(key, this.#edits.set(key, value, options))
   }
 
-  update<Value>(key: string, change: (value: Value) => Value): Promise<void> {
+  update(key: string, change: (value: never) => unknown): Promise<void> {
     const describe = (): string => `update(${key}) of the map ${this.name}`
     return noteWork(
       this.#update(key, change as (value: unknown) => unknown),

@@ -4,11 +4,13 @@ import type { EventEmitter } from 'eventemitter3'
 import type { Via } from '../../../protocol/devices/device.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type {
+  AsJson,
   InputAt,
   KeyedValue,
   KeyOf,
   KeySchemas,
   OutputAt,
+  PartlyJson,
   PatternOf,
   PatternsAt,
   StandardSchema,
@@ -256,7 +258,7 @@ export interface SharedMap<
    */
   update<Key extends KeyOf<Keys>>(
     key: Key,
-    change: (value: InputAt<Keys, Key>) => InputAt<Keys, Key>,
+    change: (value: AsJson<InputAt<Keys, Key>>) => PartlyJson<InputAt<Keys, Key>>,
   ): Promise<void>
   /**
    * Asks the present holders whether their validators accept values. It writes nothing.

@@ -5,6 +5,7 @@ import type { TimeRange } from '../../../../protocol/feeds/archive-coverage.ts'
 import type { SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
 import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
 import {
+  type AsJson,
   captureSite,
   checkNode,
   checkSignal,
@@ -101,7 +102,10 @@ export function exportFeed(
   lyre: Lyre,
   given: ExportFeedOptions & { readonly every: 'hour' | 'day' | 'month' },
 ): FeedSummary
-export function exportFeed<Value = unknown>(lyre: Lyre, given: ExportFeedOptions): FeedExport<Value>
+export function exportFeed<Value = unknown>(
+  lyre: Lyre,
+  given: ExportFeedOptions,
+): FeedExport<AsJson<Value>>
 export function exportFeed(lyre: Lyre, given: ExportFeedOptions): FeedExport | FeedSummary {
   const parts = openExport(lyre, given)
   return given.every ? summaryOf(parts, given.timeZone) : entriesOf(parts, given.timeZone)
