@@ -13,6 +13,7 @@ import {
   type Part,
   partOf,
 } from './field-conversion.ts'
+import { fitEnds } from './middle-cut.ts'
 
 /** Data that an application adds to a log text. It may also have errors, maps, sets and bytes. */
 export type LogFields = Readonly<Record<string, unknown>>
@@ -81,7 +82,8 @@ function plainJsonOf(fields: LogFields): string | undefined {
 function fit(part: Part, budget: Size): string {
   const { values, bytes } = measure(part)
   if (values <= budget.values && bytes <= budget.bytes) return write(part)
-  return part instanceof Branch ? fitBranch(part, budget) : fitString(String(part), budget.bytes)
+  if (part instanceof Branch) return fitBranch(part, budget)
+  return JSON.stringify(fitEnds(String(part), budget.bytes, bytesOf))
 }
 
 function write(part: Part): string {
@@ -132,19 +134,6 @@ function bytesOf(value: Exclude<Part, Branch>): number {
  */
 function frameBytesOf({ contents }: Branch, index: number): number {
   return contents.isList ? 1 : bytesOf(contents.entries[index]?.[0] ?? '') + 2
-}
-
-function fitString(text: string, bytesMax: number): string {
-  // Do not cut between the halves of a surrogate pair.
-  const cutAt = (length: number) => text.slice(0, length).replace(/[\ud800-\udbff]$/, '') + ELLIPSIS
-  let low = 0
-  let high = Math.min(text.length, bytesMax)
-  while (low < high) {
-    const middle = (low + high + 1) >> 1
-    if (bytesOf(cutAt(middle)) <= bytesMax) low = middle
-    else high = middle - 1
-  }
-  return JSON.stringify(cutAt(low))
 }
 
 function fitBranch(branch: Branch, budget: Size): string {

@@ -9,16 +9,13 @@ import { WireError } from '../base/errors.ts'
 import { JSON_BYTES_MAX } from '../base/json-size.ts'
 import { parseForeignJson } from '../base/untrusted-json.ts'
 import { TEXT_BYTES_MAX } from '../zre/zre.ts'
-import {
-  ELLIPSIS,
-  FIELDS_DEPTH_MAX,
-  FIELDS_VALUES_MAX,
-  LOG_FIELDS_BYTES_MAX,
-} from './field-conversion.ts'
+import { FIELDS_DEPTH_MAX, FIELDS_VALUES_MAX, LOG_FIELDS_BYTES_MAX } from './field-conversion.ts'
 import type { LogFields } from './fields.ts'
+import { fitEnds } from './middle-cut.ts'
 
 export { LOG_FIELDS_BYTES_MAX } from './field-conversion.ts'
 export { jsonFor, type LogFields } from './fields.ts'
+export { withoutMiddle } from './middle-cut.ts'
 
 /**
  * The levels and their numbers on the wire. A collector of one level also gets the more severe
@@ -272,9 +269,10 @@ export function encodeLog(
 
 /** Shortens a text so that it fits into a record of version 2 (log.md 4.4). */
 export function textFor(text: string): string {
-  const beginning = text.slice(0, LOG_TEXT_BYTES_MAX + 1)
-  const whole = cut(beginning, LOG_TEXT_BYTES_MAX)
-  return whole === text ? text : cut(beginning, LOG_TEXT_BYTES_MAX - 3) + ELLIPSIS
+  if (3 * text.length <= LOG_TEXT_BYTES_MAX) return text
+  const bytesOf = (some: string): number => utf8(some).length
+  if (text.length <= LOG_TEXT_BYTES_MAX && bytesOf(text) <= LOG_TEXT_BYTES_MAX) return text
+  return fitEnds(text, LOG_TEXT_BYTES_MAX, bytesOf)
 }
 
 /** The value of the property with which a PUB identifies its node in READY (log.md 5.2). */

@@ -616,6 +616,7 @@ class RunInProgress {
     const collector = this.#simulation.createCollector(
       {
         level: log,
+        keeps: true,
         connectionsMax: Math.min(PORTS, peersMax),
         node: { name: COLLECTOR, networkKey, limits: { peersMax } },
       },

@@ -1,6 +1,7 @@
 // Describes log records for people: in columns, with a colour for each node, and with missing
 // records and wrong clocks.
 
+import { withoutMiddle } from '../../../protocol/log/log.ts'
 import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import type { LogLine, LogLineNode } from '../../../src/index.ts'
@@ -90,9 +91,9 @@ export class LogFormatter {
     const parts: string[] = []
     if (peer !== undefined) parts.push(this.#peerOf(peer))
     if (group !== undefined) parts.push(`[${sanitize(group)}]`)
-    if (text !== '') parts.push(sanitize(text, DETAIL_LENGTH_MAX))
+    if (text !== '') parts.push(detailOf(text))
     for (const [key, value] of Object.entries(fields ?? {})) {
-      parts.push(this.#columns.dim(sanitize(`${key}=${plain(value)}`, DETAIL_LENGTH_MAX)))
+      parts.push(this.#columns.dim(detailOf(`${key}=${plain(value)}`)))
     }
     const colour = Object.hasOwn(COLOURS, level) ? COLOURS[level] : undefined
     const label = fill(sanitize(level), LEVEL_WIDTH)
@@ -129,6 +130,12 @@ export function clockOf(offsetMs: number): string {
 /** The id of a node. It begins with hexadecimal digits. */
 export function idOf({ uuid, hash = 0, address }: LogLineNode): string {
   return uuid ?? `${hash.toString(16).padStart(8, '0')}@${address}`
+}
+
+/** A long text keeps its end, where an error often has its cause. */
+function detailOf(text: string): string {
+  const whole = sanitize(text, Number.POSITIVE_INFINITY)
+  return whole.length > DETAIL_LENGTH_MAX ? withoutMiddle(whole, DETAIL_LENGTH_MAX) : whole
 }
 
 function plain(value: unknown): string {

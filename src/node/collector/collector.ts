@@ -46,8 +46,8 @@ export interface CollectorOptions {
   /** How many nodes can be connected to `listen` at a time, 1 to 65,535. Default: 1,024. */
   readonly connectionsMax?: number | undefined
   /**
-   * False if the program does not save the records. Nodes then keep their unsaved records ("last
-   * words") for a collector that does. Default: true.
+   * Whether the program saves the records. If not, nodes keep their crash logs for a collector that
+   * does. Default: whether the event `keep` has a handler.
    */
   readonly keeps?: boolean | undefined
   /** Options of the collector's own node. With `log`, its records are collected too. */
@@ -104,7 +104,8 @@ export class Collector extends EventEmitter<CollectorEvents> {
   readonly #listen: string | undefined
   readonly #holdMs: number
   readonly #connectionsMax: number
-  #keeps: boolean
+  /** Undefined until the program says it. */
+  #keeps: boolean | undefined
   #level: LogLevel
   #session: Session | undefined
   /** Runs the calls of start() and stop() one after another. */
@@ -131,7 +132,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     this.#level = checkLevel(level)
     this.#holdMs = checkInteger('holdMs', holdMs, { min: 0, max: 60_000 })
     this.#connectionsMax = checkInteger('connectionsMax', connectionsMax, { min: 1, max: 65_535 })
-    this.#keeps = checkType('keeps', options.keeps, 'boolean') ?? true
+    this.#keeps = checkType('keeps', options.keeps, 'boolean')
     this.#listen = listen
     if (listen !== undefined) addressOf(listen)
     const own = Object.keys(node.headers ?? {}).find((key) => key.toUpperCase() === LOG_HEADER)
@@ -160,11 +161,11 @@ export class Collector extends EventEmitter<CollectorEvents> {
    * resend all that they still have.
    */
   get keeps(): boolean {
-    return this.#keeps
+    return this.#keeps ?? this.listenerCount('keep') > 0
   }
   set keeps(keeps: boolean) {
-    this.#keeps = checkType('keeps', keeps, 'boolean') ?? true
-    this.#session?.receiver.setKeeps(this.#keeps)
+    this.#keeps = checkType('keeps', keeps, 'boolean')
+    this.#session?.receiver.setKeeps(this.keeps)
   }
 
   /**
@@ -257,7 +258,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
       const networkKey = membership.lendKey() ?? false
       const lyre = this.#createLyre({ ...this.#node, headers, networkKey, isInternal: true })
       this.#session = { lyre, receiver, timer }
-      receiver.attach(LogChannel.of(lyre) as LogChannel, { keeps: this.#keeps })
+      receiver.attach(LogChannel.of(lyre) as LogChannel, { keeps: this.keeps })
       lyre.beforeStop(() => receiver.finish())
       this.emit('starting', lyre)
       const started = lyre.start({ signal })
@@ -320,7 +321,9 @@ export class Collector extends EventEmitter<CollectorEvents> {
   }
 
   #emit(line: LogLine): void {
-    if (line.event === 'gap' && this.#keeps) this.#noteLoss(line)
+    // A program may add its handler of `keep` after the start.
+    if (this.#keeps === undefined) this.#session?.receiver.followKeeps(this.keeps)
+    if (line.event === 'gap' && this.#keeps !== false) this.#noteLoss(line)
     try {
       // TypeScript cannot tell that the event name and the line are the same member of the union.
       this.emit(line.event, line as never)

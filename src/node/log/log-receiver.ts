@@ -181,6 +181,13 @@ export class LogReceiver {
     this.attach(this.#exchange, { keeps })
   }
 
+  /** Like setKeeps(), but it asks for no record again, because no save has failed. */
+  followKeeps(keeps: boolean): void {
+    if (keeps === this.#keeps) return
+    this.#keeps = keeps
+    this.#reading?.renew()
+  }
+
   /**
    * Emits the held records and acknowledges them as saved, because the sessions with the nodes are
    * about to end.

@@ -102,7 +102,7 @@ t.test(
       [numbers(300).map((id) => ({ id, on: true })), /"on":true\},"… \d+ more"\]$/],
       [numbers(200).map(() => 'x'.repeat(1_000)), /x","… \d+ more"\]$/],
       [new Map(numbers(1_000).map((id) => [`k${id}`, id])), /"…":"\d+ more"\}$/],
-      ['😀\n'.repeat(1_000_000), /^"(😀|\\n){1000,}…"$/u],
+      ['😀\n'.repeat(1_000_000), /^"(😀|\\n){500,}…(😀|\\n){500,}"$/u],
       [new Uint8Array(10_000_000), /^"\[10000000 bytes: 0+…\]"$/],
       [JSON.parse(`${'['.repeat(20)}${']'.repeat(20)}`), /^\[{7}"\[1 items …\]"\]{7}$/],
       [endless(), /\[Object …\]/],
@@ -161,4 +161,14 @@ t.test('a key stays if it fits to the last byte', async (t) => {
   const keys = numbers(200).map((index) => String(index).padStart(161, 'k'))
   const fields = arrived(Object.fromEntries(keys.map((key) => [key, 'x'.repeat(100)])))
   t.equal(keys.filter((key) => key in fields).length, 83)
+})
+
+t.test('a long error keeps its first and last line, and its stack (log.md 4.4)', async (t) => {
+  const output = `${'a frame is done\n'.repeat(5_000)}no space left`
+  const convertVideo = () => Object.assign(new Error(`ffmpeg has failed\n${output}`), { output })
+  t.match(arrived({ error: convertVideo() }).error, {
+    message: /^ffmpeg has failed\n.*….*no space left$/s,
+    stack: /no space left\n +at convertVideo/,
+    output: /no space left$/,
+  })
 })

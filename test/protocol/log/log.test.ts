@@ -176,13 +176,13 @@ t.test('long texts, and fields that are not an object, are refused (log.md 4.3)'
   }
 })
 
-t.test('a text that is too long is cut (log.md 4.4)', async (t) => {
+t.test('a text that is too long loses its middle (log.md 4.4)', async (t) => {
   t.equal(textFor('short'), 'short')
   const full = 'x'.repeat(LOG_TEXT_BYTES_MAX)
   t.equal(textFor(full), full)
-  t.equal(textFor(`${full}x`), `${'x'.repeat(LOG_TEXT_BYTES_MAX - 3)}…`)
-  const wide = textFor('ß'.repeat(LOG_TEXT_BYTES_MAX))
-  t.equal(wide, `${'ß'.repeat((LOG_TEXT_BYTES_MAX - 4) / 2)}…`)
+  t.equal(textFor(`<${full}>`), `<${'x'.repeat(8_190)}…${'x'.repeat(8_189)}>`)
+  t.equal(textFor('ß'.repeat(LOG_TEXT_BYTES_MAX)), `${'ß'.repeat(4_095)}…${'ß'.repeat(4_095)}`)
+  t.match(textFor('😀'.repeat(LOG_TEXT_BYTES_MAX)), /^(😀){2047,}…(😀){2047,}$/u)
 })
 
 t.test('long integers in fields keep their digits (log.md 4.4)', async (t) => {

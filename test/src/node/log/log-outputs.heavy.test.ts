@@ -21,7 +21,7 @@ function create(t, world = {}) {
         event === 'record' ? (record.event === 'text' ? record.text : []) : event,
       ),
     async collect(options = {}) {
-      const collector = simulation.createCollector(options)
+      const collector = simulation.createCollector({ keeps: true, ...options })
       for (const type of ['record', 'gap', 'restart'])
         collector.on(type, (line) => lines.push(line))
       await collector.start()
@@ -433,4 +433,20 @@ t.test('a watch gets the logs of its own node and of peers, until it is closed',
   t.strictSame(pi.diagnostics().log.collectors, [])
   t.throws(() => watchLogs({}), /takes a node/)
   t.throws(() => watchLogs(own, { level: 'all' }), /level has to be/)
+})
+
+t.test('only a collector that handles keep lets a node delete its error', async (t) => {
+  const { simulation, start, isSaved } = create(t)
+  const collector = simulation.createCollector()
+  await collector.start()
+  const pi = await start({ state: 'state' })
+  pi.log('error', 'the door is stuck')
+  await simulation.run(60_000)
+  t.strictSame([collector.keeps, isSaved()], [false, true])
+
+  await simulation.runUntil(collector.stop())
+  await collector.start()
+  collector.on('keep', () => {})
+  await simulation.run(120_000)
+  t.strictSame([collector.keeps, isSaved()], [true, false])
 })
