@@ -28,6 +28,7 @@ import {
   type ReadPositions,
 } from './log-packing.ts'
 import { bytesOf, LogWindow, type Sent, STEP_BYTES, takeUpTo } from './log-window.ts'
+import { SAVED_LIMITS } from './saved-log-format.ts'
 
 /** An instant by all clocks of a node: the monotonic one, the uptime, and the time since 1970. */
 export interface LogInstant {
@@ -111,6 +112,8 @@ export class LogBatchSender {
   #earlier: readonly LogRun[] = []
   readonly #readers = new Map<string, Reader>()
   readonly #former = new RecentMap<string, Reader>(FORMER_MAX)
+  /** The collectors that have entered, and whose first subscription is on its way. */
+  readonly #expected = new Set<Uuid>()
   #bootMs: number | undefined
   #keptLevel: number | undefined
   /** The run's record count at the last flush(). */
@@ -120,6 +123,7 @@ export class LogBatchSender {
 
   constructor(own: OwnRun) {
     this.#own = own
+    own.isAwaited = (level, levelBuffer) => this.#isAwaited(level, levelBuffer)
   }
 
   /** The earlier runs and the current one, oldest first. */
@@ -220,6 +224,23 @@ export class LogBatchSender {
   }
 
   /**
+   * Follows the collectors that lack more records than a state folder keeps (log.md 7.11).
+   * @returns a function that gives those which have yet to confirm the records so far.
+   */
+  watchBacklogs(): () => Uuid[] {
+    const present = [...this.#expected, ...[...this.#readers.values()].map(({ uuid }) => uuid)]
+    const behind = [...new Set(present)].filter((uuid) => this.#hasBacklog(uuid))
+    const goals = new Map<LevelBuffer, number>()
+    for (const one of this.#own.levelBuffers.values()) goals.set(one, one.last)
+    return () =>
+      behind.filter((uuid) =>
+        this.#cursorsOf(uuid).some(
+          ({ levelBuffer, position }) => position < (goals.get(levelBuffer) ?? 0),
+        ),
+      )
+  }
+
+  /**
    * Sets the earlier runs, restored from the state folder, whose records are sent before those of
    * the current run.
    */
@@ -233,7 +254,19 @@ export class LogBatchSender {
     this.#isStopping = isStopping
   }
 
-  handleSubscription(uuid: Uuid, subscription: LogSubscription, { now, at }: LogInstant): void {
+  /** A collector has entered. A program may log much before its subscription arrives. */
+  expect(uuid: Uuid): void {
+    this.#expected.add(uuid)
+  }
+
+  handleSubscription(uuid: Uuid, subscription: LogSubscription, instant: LogInstant): void {
+    this.#own.settle()
+    this.#expected.delete(uuid)
+    this.#subscribe(uuid, subscription, instant)
+    this.#own.trim()
+  }
+
+  #subscribe(uuid: Uuid, subscription: LogSubscription, { now, at }: LogInstant): void {
     const key = `${uuid} ${subscription.reader}`
     if (subscription.level === 0 || subscription.bytesMax < BATCH_HEAD_BYTES + ENTRY_HEAD_BYTES) {
       this.#readers.delete(key)
@@ -273,6 +306,8 @@ export class LogBatchSender {
       this.#readers.delete(key)
       this.#former.set(key, { ...reader, window: new LogWindow(), unaskedBytes: 0, hasMet: false })
     }
+    this.#expected.delete(uuid)
+    this.#own.trim()
   }
 
   /** The messages to send now. */
@@ -356,6 +391,37 @@ export class LogBatchSender {
       sent,
       dropped,
     }))
+  }
+
+  #isAwaited(level: number, levelBuffer: LevelBuffer): boolean {
+    for (const { subscription, positions } of this.#readers.values()) {
+      if (level <= subscription.level && positionOf(positions, levelBuffer) < levelBuffer.first)
+        return true
+    }
+    return this.#expected.size > 0
+  }
+
+  /** The level buffers that the collectors of a peer want, each with what they have confirmed. */
+  #cursorsOf(uuid: Uuid): { readonly levelBuffer: LevelBuffer; readonly position: number }[] {
+    const readers = [...this.#readers.values()].filter((reader) => reader.uuid === uuid)
+    return [...this.#own.levelBuffers].flatMap(([level, levelBuffer]) => {
+      if (this.#expected.has(uuid)) return { levelBuffer, position: 0 }
+      return readers
+        .filter(({ subscription }) => level <= subscription.level)
+        .map(({ positions }) => ({ levelBuffer, position: positionOf(positions, levelBuffer) }))
+    })
+  }
+
+  #hasBacklog(uuid: Uuid): boolean {
+    let count = 0
+    let bytes = 0
+    for (const { levelBuffer, position } of this.#cursorsOf(uuid)) {
+      for (let at = Math.max(position + 1, levelBuffer.first); at <= levelBuffer.last; at++) {
+        bytes += levelBuffer.get(at)?.octets.length ?? 0
+        if (++count > SAVED_LIMITS.recordsMax || bytes > SAVED_LIMITS.bytesMax) return true
+      }
+    }
+    return false
   }
 
   #admit(key: string, uuid: Uuid, subscription: LogSubscription): Reader | undefined {

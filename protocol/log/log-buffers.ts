@@ -124,10 +124,13 @@ export class LevelBuffer<Kept extends KeptRecord = KeptRecord> {
     if (record.event !== LOG_EVENTS.status) this.#lastNonStatus = this.#last
   }
 
-  /** Removes the oldest record if there are too many. */
-  evict({ recordsMax, bytesMax }: LevelBufferLimits): Kept | undefined {
-    const { size, first } = this
-    if (size <= 1 || (size <= recordsMax && this.#bytes <= bytesMax)) return undefined
+  exceeds({ recordsMax, bytesMax }: LevelBufferLimits): boolean {
+    return this.size > 1 && (this.size > recordsMax || this.#bytes > bytesMax)
+  }
+
+  /** Removes the oldest record. */
+  evict(): Kept {
+    const { first } = this
     const record = this.#records.get(first) as Kept
     this.#records.delete(first)
     this.#bytes -= record.octets.length
@@ -245,22 +248,38 @@ interface Memory {
 const MEMORY_BYTES = 16_384
 const FRESH_MAX = 64
 
+/**
+ * What all levels together may hold for collectors. The count bounds the heap, because a short
+ * record takes more there than its bytes.
+ */
+const HELD = { recordsMax: 262_144, bytesMax: 33_554_432 }
+
+/** How many records a run keeps. */
+export interface RunLimits extends LevelBufferLimits {
+  /** The limits of a level while a collector awaits its oldest record. Default: the usual ones. */
+  readonly awaited?: LevelBufferLimits | undefined
+}
+
 /** The run in which a node logs now. */
 export class OwnRun implements LogRun {
   readonly node: Uuid
   readonly name: string
   readonly epoch: number
   readonly beganAt: number
-  readonly #limits: LevelBufferLimits
+  /** Whether a collector has yet to get the oldest record of a level. */
+  isAwaited: (level: number, levelBuffer: LevelBuffer) => boolean = () => false
+  readonly #limits: RunLimits
   readonly #dropped: (record: OwnRecord) => void
   readonly #levelBuffers = new Map<number, LevelBuffer<OwnRecord>>()
   readonly #memories = new Map<number, Memory>()
   #fresh: Fresh[] = []
   #keptCount = 0
+  /** Of all levels together. */
+  readonly #size = { records: 0, bytes: 0 }
 
   /** @param dropped called for each record that is evicted. */
   constructor(
-    options: Pick<LogRun, 'node' | 'name' | 'epoch' | 'beganAt'> & LevelBufferLimits,
+    options: Pick<LogRun, 'node' | 'name' | 'epoch' | 'beganAt'> & RunLimits,
     dropped: (record: OwnRecord) => void,
   ) {
     this.node = options.node
@@ -311,17 +330,36 @@ export class OwnRun implements LogRun {
     for (const one of fresh) this.#keep(one)
   }
 
+  /** Evicts the records that were held for a collector which no longer awaits them. */
+  trim(): void {
+    for (const [level, levelBuffer] of this.levelBuffers) this.#trim(level, levelBuffer)
+  }
+
+  #trim(level: number, levelBuffer: LevelBuffer<OwnRecord>): void {
+    while (levelBuffer.exceeds(this.#limits) && !this.#holds(level, levelBuffer)) {
+      const old = levelBuffer.evict()
+      this.#size.records--
+      this.#size.bytes -= old.octets.length
+      this.#dropped(old)
+    }
+  }
+
+  #holds(level: number, levelBuffer: LevelBuffer): boolean {
+    const { records, bytes } = this.#size
+    if (records > HELD.recordsMax || bytes > HELD.bytesMax) return false
+    const { awaited = this.#limits } = this.#limits
+    return !levelBuffer.exceeds(awaited) && this.isAwaited(level, levelBuffer)
+  }
+
   #keep({ entry, timeMs, at, text, json }: Fresh): void {
     const { level, event, peer, group = '' } = entry
     const levelBuffer = this.#levelBuffers.get(level) ?? new LevelBuffer<OwnRecord>()
     this.#levelBuffers.set(level, levelBuffer)
     const number = { epoch: this.epoch, sequence: levelBuffer.last + 1 }
     const who = { node: this.node, peer: peer?.uuid, group, text, fields: undefined }
+    const octets = encodeLog({ version: 2, level, event, ...number, timeMs, ...who }, json)
     levelBuffer.add({
-      octets: this.#place(
-        encodeLog({ version: 2, level, event, ...number, timeMs, ...who }, json),
-        level,
-      ),
+      octets: this.#place(octets, level),
       event,
       at,
       place: this.#keptCount++,
@@ -331,8 +369,9 @@ export class OwnRun implements LogRun {
       text: cut(text === '' ? group : text, TEXT_BYTES_MAX),
       octetsV1: undefined,
     })
-    for (let old = levelBuffer.evict(this.#limits); old; old = levelBuffer.evict(this.#limits))
-      this.#dropped(old)
+    this.#size.records++
+    this.#size.bytes += octets.length
+    this.#trim(level, levelBuffer)
   }
 
   #place(octets: Uint8Array, level: number): Uint8Array {

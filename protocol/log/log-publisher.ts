@@ -7,7 +7,7 @@ import type { Uuid } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { Queue } from '../base/queue.ts'
 import { collectorOf, encodeLog, encodeSource, hashOf } from './log.ts'
-import { type LogEntry, type OwnRecord, OwnRun } from './log-buffers.ts'
+import { type LevelBufferLimits, type LogEntry, type OwnRecord, OwnRun } from './log-buffers.ts'
 
 export type { LogEntry } from './log-buffers.ts'
 
@@ -25,6 +25,8 @@ export interface LogPublisherOptions {
   readonly recordsMax: number
   /** The size of the kept records of each level. */
   readonly bytesMax: number
+  /** See `RunLimits`. */
+  readonly awaited?: LevelBufferLimits | undefined
   /** The most collectors that the node connects to at a time. */
   readonly collectorsMax: number
 }

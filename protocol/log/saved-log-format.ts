@@ -44,7 +44,7 @@ interface SavedRecord extends Pick<LogRecordV2, 'event' | 'timeMs' | 'group' | '
 }
 
 /** The file stays small, because a program in a crash loop writes it at each start. */
-const LIMITS = { recordsMax: 512, bytesMax: 131_072 }
+export const SAVED_LIMITS = { recordsMax: 512, bytesMax: 131_072 }
 /**
  * The first runs are kept as well as the last, because the first crash of a crash loop often has a
  * different cause.
@@ -71,7 +71,7 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   // chooseLatest() serves the last run first, so the first run with errors goes last to get
   // priority.
   const order = [...runs.filter((run) => run !== urgent[0]), ...urgent.slice(0, 1)]
-  const firsts = chooseLatest(order, ({ safe }) => safe, LIMITS)
+  const firsts = chooseLatest(order, ({ safe }) => safe, SAVED_LIMITS)
 
   return {
     runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, levelBuffers }) => ({

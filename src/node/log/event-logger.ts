@@ -6,6 +6,8 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
+import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
+import type { LevelBufferLimits } from '../../../protocol/log/log-buffers.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
 import { onAbort } from '../../base/abort-signals.ts'
 import type { Host, ProcessEnd } from '../../host/host.ts'
@@ -48,6 +50,8 @@ export interface EventLoggerOptions {
   readonly recordsMax: number
   /** The most bytes of the records that are kept for later collectors. */
   readonly bytesMax: number
+  /** The limits while a collector awaits the records. */
+  readonly awaited?: LevelBufferLimits
   readonly membership: Membership
 }
 
@@ -265,6 +269,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   handlePeer(event: PeerChange): void {
     const { uuid } = event.peer
     if (event.type === 'enter') this.#collectors.handleEnter(event.peer)
+    if (Object.hasOwn(event.peer.headers, LOG_CHANNEL_HEADER)) this.#outlets?.handleCollector(event)
     this.#peers.handlePeer(event)
 
     // Forget a collector last, so that it still gets the records about its own exit. If this node
@@ -326,10 +331,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   #createOutlets(): void {
-    const { uuid, name, epoch, publish, recordsMax, bytesMax, membership } = this.#options
+    const { uuid, name, epoch, publish, recordsMax, bytesMax, awaited, membership } = this.#options
     const { level } = this.#recorder
     if (level === 'off' || !publish) return
-    const options = { uuid, name, epoch, level, recordsMax, bytesMax, membership }
+    const options = { uuid, name, epoch, level, recordsMax, bytesMax, awaited, membership }
     const outlets = new LogOutputs(this.#host, options, this.#handlers)
     this.#outlets = outlets
     this.#recorder.outlets = outlets

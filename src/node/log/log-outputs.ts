@@ -8,6 +8,7 @@ import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log
 import { LogBatchSender, type PeerMessage } from '../../../protocol/log/log-batch-sender.ts'
 import type { LogEntry } from '../../../protocol/log/log-buffers.ts'
 import type { Host } from '../../host/host.ts'
+import type { PeerChange } from '../node-part.ts'
 import type { Sharing } from '../run/stop-tasks.ts'
 import type { Problems } from '../warnings/problems.ts'
 import type { LogChannel } from './log-channel.ts'
@@ -136,6 +137,12 @@ export class LogOutputs {
     this.#sendSoon()
   }
 
+  /** Something has happened to a peer that runs a collector. */
+  handleCollector({ type, peer }: PeerChange): void {
+    if (type === 'enter') this.#batchSender.expect(peer.uuid)
+    else if (type === 'exit') this.#batchSender.handleExit(peer.uuid)
+  }
+
   handleTimeout(now: number): void {
     this.sender.handleTimeout(now)
     if (this.#startedAt === undefined) return
@@ -185,8 +192,10 @@ export class LogOutputs {
 
   /** The program's records need a collector, unless the state folder keeps them. */
   share(): Sharing[] {
-    if (this.#isOff || this.#unsentRecords !== undefined) return []
-    const collectors = this.#batchSender.watchTexts()
+    if (this.#isOff) return []
+    const watches = [this.#batchSender.watchBacklogs()]
+    if (this.#unsentRecords === undefined) watches.push(this.#batchSender.watchTexts())
+    const collectors = (): Uuid[] => watches.flatMap((watch) => watch())
     if (collectors().length === 0) return []
     this.finish()
     return [

@@ -6,7 +6,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
-import type { OwnRun } from '../../../protocol/log/log-buffers.ts'
+import type { LevelBufferLimits, OwnRun } from '../../../protocol/log/log-buffers.ts'
 import { type LogEntry, LogPublisher } from '../../../protocol/log/log-publisher.ts'
 import { NullMechanism, TOPIC_BYTES_MAX, ZMTP_LIMITS } from '../../../protocol/zmtp/zmtp.ts'
 import type { Host } from '../../host/host.ts'
@@ -26,6 +26,8 @@ export interface LogSenderOptions {
   readonly recordsMax: number
   /** The most bytes of the records that are kept for later collectors. */
   readonly bytesMax: number
+  /** See `RunLimits`. */
+  readonly awaited?: LevelBufferLimits | undefined
   readonly membership: Membership
 }
 
@@ -79,7 +81,7 @@ export class PubSocketSender {
 
   /** @param handlers `rearmTimer`: pollTimeout() may be sooner than before. */
   constructor(host: Host, options: LogSenderOptions, handlers: { rearmTimer(): void }) {
-    const { uuid: node, name, level, recordsMax, bytesMax, membership } = options
+    const { uuid: node, name, level, recordsMax, bytesMax, awaited, membership } = options
     this.#host = host
     this.#handlers = handlers
     this.clock = new LogClock(host.clock)
@@ -94,6 +96,7 @@ export class PubSocketSender {
       beganAt,
       recordsMax,
       bytesMax,
+      awaited,
       collectorsMax: COLLECTORS_MAX,
     })
 

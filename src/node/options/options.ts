@@ -296,6 +296,7 @@ export interface LyreLimits {
   readonly unreadBytesMax: number
   /**
    * Log records that are kept for collectors that come later. Default: 4,096, at most 1,048,576.
+   * Unless you set this or `logBytesMax`, a node holds up to 32 MiB for a connected collector.
    */
   readonly logRecordsMax: number
   /** Bytes of the log records that are kept for later collectors. Default: 1,048,576 (1 MiB). */

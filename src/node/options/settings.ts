@@ -105,6 +105,8 @@ export interface Settings {
   readonly wire: ((event: WireEvent) => void) | undefined
   readonly overflow: ReadonlyMap<string, OverflowPolicy>
   readonly limits: LyreLimits
+  /** The limits of the log while a collector awaits its records: only those that the program set. */
+  readonly awaitedLogLimits: { readonly recordsMax: number; readonly bytesMax: number }
 }
 
 /**
@@ -182,6 +184,10 @@ export function resolveOptions(given: LyreOptions, stableId?: string): Settings 
     wire: checkType('wire', options.wire, 'function'),
     overflow: resolveOverflow(checkObject('overflow', options.overflow ?? {})),
     limits: resolveLimits(checkObject('limits', options.limits ?? {})),
+    awaitedLogLimits: {
+      recordsMax: options.limits?.logRecordsMax ?? Number.POSITIVE_INFINITY,
+      bytesMax: options.limits?.logBytesMax ?? Number.POSITIVE_INFINITY,
+    },
   }
 }
 

@@ -183,7 +183,14 @@ function createLog(
 
   return new EventLogger(
     host,
-    { ...settings.log, ...node, recordsMax, bytesMax, membership },
+    {
+      ...settings.log,
+      ...node,
+      recordsMax,
+      bytesMax,
+      awaited: settings.awaitedLogLimits,
+      membership,
+    },
     {
       rearmTimer,
       warn,

@@ -614,3 +614,22 @@ t.test('a viewer gets the unseen rest of a saved run once (log.md 8.4)', async (
   t.same(texts, ['unseen'])
   t.equal(world.collector.diagnostics(0).refused.duplicate, 0)
 })
+
+t.test('a run holds 32 MiB for a collector, until that leaves (log.md 7.10)', async (t) => {
+  const limits = { recordsMax: 10, bytesMax: 1e6, awaited: { recordsMax: 1e9, bytesMax: 1e9 } }
+  const run = new OwnRun({ node: NODE, name: 'pi', epoch: 5, beganAt: 0, ...limits }, () => {})
+  const courier = new LogBatchSender(run)
+  const log = (count) => {
+    for (let index = 0; index < count; index++)
+      run.add({ level: INFO, event: LOG_EVENTS.text, text: 'x'.repeat(16_000) }, 0, 0)
+    return run.levelBuffers.get(INFO)
+  }
+  courier.expect(DESK)
+  t.equal(log(20).size, 20, 'its subscription is on its way')
+  const behind = courier.watchBacklogs()
+  courier.handleSubscription(DESK, { ...SUBSCRIPTION, timeMs: 0 }, { now: 0, at: 0, timeMs: 0 })
+  t.equal(Math.ceil(log(2_200).bytes / 2 ** 20), 32)
+  t.strictSame(behind(), [DESK])
+  courier.handleExit(DESK)
+  t.strictSame([log(0).size, behind()], [10, []])
+})

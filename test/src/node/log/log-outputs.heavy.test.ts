@@ -436,7 +436,8 @@ t.test('a watch gets the logs of its own node and of peers, until it is closed',
 })
 
 t.test('only a collector that handles keep lets a node delete its error', async (t) => {
-  const { simulation, start, isSaved } = create(t)
+  const { simulation, start } = create(t)
+  const isSaved = () => Buffer.from(simulation.disk('pi').readFile(FILE)).includes('is stuck')
   const collector = simulation.createCollector()
   await collector.start()
   const pi = await start({ state: 'state' })
@@ -449,4 +450,47 @@ t.test('only a collector that handles keep lets a node delete its error', async 
   collector.on('keep', () => {})
   await simulation.run(120_000)
   t.strictSame([collector.keeps, isSaved()], [true, false])
+})
+
+for (const state of [undefined, 'state']) {
+  t.test(`a burst between start and stop arrives whole, with the state ${state}`, async (t) => {
+    const { simulation, collect, texts, warnings } = create(t)
+    await collect()
+    const job = simulation.createLyre({ ...LOGGING, state, searchMs: 2_000 })
+    await simulation.runUntil(job.on('warning', ({ code }) => warnings.push(code)).start())
+    simulation.setLinks({ bandwidthBytes: 250_000 })
+    for (let row = 0; row < 12_000; row++) job.log('info', `${row}`)
+    await simulation.runUntil(job.stop())
+    await simulation.run(1_000)
+    t.strictSame([texts().length, texts().includes('gap'), warnings], [12_000, false, []])
+  })
+}
+
+t.test('a node holds more only for a collector, and within set limits (log.md 7.10)', async (t) => {
+  const { simulation, collect, start } = create(t)
+  const keptAfterBurst = (lyre, level = 'info') => {
+    for (let row = 0; row < 5_000; row++) lyre.log(level, 'x')
+    return lyre.diagnostics().log.kept
+  }
+  const log = { level: 'debug' }
+  t.equal(keptAfterBurst(await start({ log })), 4_096, 'no collector runs')
+
+  await collect()
+  const nodes = [
+    await start({ log }),
+    await start({ log }),
+    await start({ limits: { logRecordsMax: 4_096 } }),
+  ]
+  await simulation.run(1_000)
+  const kept = [
+    keptAfterBurst(nodes[0]),
+    keptAfterBurst(nodes[1], 'debug'),
+    keptAfterBurst(nodes[2]),
+  ]
+  t.strictSame(
+    kept.map((count) => count >= 5_000),
+    [true, false, false],
+  )
+  await simulation.run(5_000)
+  t.ok(nodes[0].diagnostics().log.kept < 4_200, 'it frees what is confirmed')
 })

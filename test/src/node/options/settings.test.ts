@@ -52,6 +52,7 @@ t.test('each option has its documented default', async (t) => {
     trace: undefined,
     log: { level: 'off', publish: true, readable: [] },
     overflow: new Map(),
+    awaitedLogLimits: { recordsMax: Infinity, bytesMax: Infinity },
     limits: {
       peersMax: 1_024,
       peerGroupsMax: 1_024,
@@ -194,7 +195,13 @@ t.test('undefined is the default of every option and limit', async (t) => {
   const { limits, ...options } = resolveOptions({})
   const unset = (names: object) =>
     Object.fromEntries(Object.keys(names).map((name) => [name, undefined]))
-  const { interfaces: _1, mailboxPorts: _2, searchMsMax: _3, ...settings } = options
+  const {
+    interfaces: _1,
+    mailboxPorts: _2,
+    searchMsMax: _3,
+    awaitedLogLimits: _4,
+    ...settings
+  } = options
   const given = { ...unset(settings), interface: undefined, mailboxPort: undefined }
   t.strictSame(resolveOptions({ ...given, limits: unset(limits) }), { limits, ...options })
   t.strictSame(resolveOptions({ log: { level: undefined, publish: undefined } }).log, options.log)
