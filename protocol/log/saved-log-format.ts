@@ -11,6 +11,8 @@ export interface DatedRun extends LogRun {
   readonly bootId: string
   /** The same data as `boot`, but set even if the machine has not rebooted since. */
   readonly dates: NonNullable<LogRun['boot']>
+  /** Whether the run went on after it was saved, and so may have more records (log.md 8.6). */
+  readonly isOpen?: boolean
 }
 
 /** The content of the file. */
@@ -21,7 +23,7 @@ export interface SavedRuns {
 }
 
 interface SavedRun
-  extends Pick<DatedRun, 'node' | 'name' | 'epoch' | 'beganAt' | 'bootId' | 'dates'> {
+  extends Pick<DatedRun, 'node' | 'name' | 'epoch' | 'beganAt' | 'bootId' | 'dates' | 'isOpen'> {
   readonly levels: readonly SavedLevel[]
 }
 
@@ -74,13 +76,14 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   const firsts = chooseLatest(order, ({ safe }) => safe, SAVED_LIMITS)
 
   return {
-    runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, levelBuffers }) => ({
+    runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, isOpen, levelBuffers }) => ({
       node,
       name,
       epoch,
       beganAt,
       bootId,
       dates,
+      ...(isOpen && { isOpen }),
       levels: [...levelBuffers].map(([level, levelBuffer]) =>
         saveLevelBuffer(level, levelBuffer, firsts.get(levelBuffer)),
       ),

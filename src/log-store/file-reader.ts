@@ -153,6 +153,8 @@ async function* readFile(
     hasLines ||= line !== undefined
     if (line !== undefined) return line
     const { event, count } = (parseSavedObject(text, LINE_BYTES_MAX) ?? {}) as Remark
+    // `lyre log show` derives a gap without a count from the record after it.
+    if (event === 'gap' && count === null) return null
     if (!REMARKS.includes(event)) return undefined
     reading.hasRemarks = true
     if (event === 'overrun' && typeof count === 'number') overrunCount += count

@@ -3,6 +3,7 @@
 
 import type { LogLine } from '../../../src/index.ts'
 import { filterOf, type LogFilter } from './settings.ts'
+import type { ShownLine } from './unknown-gaps.ts'
 
 /**
  * Smaller clock offsets are ignored, because they only shift records across the edge of the time
@@ -23,7 +24,7 @@ export class ClockMismatches {
   }
 
   /** Checks a line that the filter has rejected. */
-  add(line: LogLine): void {
+  add(line: ShownLine): void {
     if (line.event !== 'record' || Math.abs(line.offsetMs) < OFFSET_MIN_MS) return
     const { time } = line.record
     // A time in the future shows that the clock of the node is the wrong one.

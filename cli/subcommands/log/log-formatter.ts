@@ -10,6 +10,7 @@ import { ColumnFormatter } from '../../terminal/column-formatter.ts'
 import { formatPreciseDuration } from '../../terminal/durations.ts'
 import { fill } from '../../terminal/table.ts'
 import { splitStacks } from './stack-traces.ts'
+import type { ShownLine } from './unknown-gaps.ts'
 
 /**
  * Smaller clock offsets are not shown, because the estimate includes network delay, and protocol
@@ -40,7 +41,7 @@ export class LogFormatter {
   }
 
   /** Describes a record in one or more lines. */
-  describe(line: LogLine): string {
+  describe(line: ShownLine): string {
     const id = idOf(line.node)
     const name = this.nameOf(line.node)
     const { time } = line
@@ -57,6 +58,8 @@ export class LogFormatter {
       }
 
       case 'gap': {
+        if (line.count === null)
+          return this.notice(`${sanitize(name)}: an unknown number of records is missing`, time)
         const { count, level, sequence } = line
         const what = count === 1 ? 'one record is' : `${count} records are`
         return this.notice(

@@ -9,6 +9,7 @@ import { ProgressLine } from '../../terminal/progress-line.ts'
 import { ClockMismatches } from './clock-mismatches.ts'
 import { LogFormatter } from './log-formatter.ts'
 import { filterOf, type LogFilter } from './settings.ts'
+import { withUnknownGap } from './unknown-gaps.ts'
 import { UnknownPeers } from './unknown-peers.ts'
 
 /** The flags of `lyre log query`. */
@@ -42,7 +43,7 @@ export function query(settings: QuerySettings, io: ProcessIo, path: string): Pro
       warn,
       signal,
     })) {
-      for (const line of lines) {
+      for (const line of lines.flatMap(withUnknownGap)) {
         // Learn the name even from a hidden record, because other records may refer to this node.
         formatter.nameOf(line.node)
         unknownPeers.add(line)

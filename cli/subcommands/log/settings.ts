@@ -8,6 +8,7 @@ import { uncoloured } from '../../../src/json-lines/strip-ansi.ts'
 import { parseDuration, parseText, parseTime } from '../../shared/flags.ts'
 import { withPeerFilter } from '../../shared/peer-flags.ts'
 import { repeated, SharedFlag } from '../../shared/subcommand.ts'
+import type { ShownLine } from './unknown-gaps.ts'
 
 /** The flags that select which lines to show. */
 export interface LogFilter {
@@ -79,7 +80,7 @@ export function withTopics(command: Command): Command {
  * because the missing records might have matched.
  * @throws UsageError if no record can match.
  */
-export function filterOf(filter: LogFilter): (line: LogLine) => boolean {
+export function filterOf(filter: LogFilter): (line: ShownLine) => boolean {
   const { peer: nodes, group: groups, level, event: events, text, since, until } = filter
   if (since !== undefined && until !== undefined && since > until) {
     throw new UsageError('--since is after --until, so no record matches')
@@ -95,7 +96,7 @@ export function filterOf(filter: LogFilter): (line: LogLine) => boolean {
     if (until !== undefined && time > until) return false
     if (nodes?.some((called) => isNodeCalled(node, called)) === false) return false
     if (line.event === 'restart') return true
-    if (line.event === 'gap') return levelOf(line.level) <= levelMax
+    if (line.event === 'gap') return line.count === null || levelOf(line.level) <= levelMax
     const { record } = line
     if (levelOf(record.level) > levelMax) return false
     if (events?.includes(record.event) === false) return false

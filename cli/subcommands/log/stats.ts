@@ -16,6 +16,7 @@ import { tableOf } from '../../terminal/table.ts'
 import { ClockMismatches } from './clock-mismatches.ts'
 import { clockOf, idOf } from './log-formatter.ts'
 import { filterOf, type LogFilter } from './settings.ts'
+import { type ShownLine, withUnknownGap } from './unknown-gaps.ts'
 import { UnknownPeers } from './unknown-peers.ts'
 
 type RecordLine = Extract<LogLine, { event: 'record' }>
@@ -65,11 +66,11 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
       warn,
       signal,
     })) {
-      for (const line of lines.flatMap(withoutVisitor)) {
+      for (const line of lines.flatMap(withoutVisitor).flatMap(withUnknownGap)) {
         const id = idOf(line.node)
         // Read the stable id before filtering, because a record that is filtered out may still
         // contain it.
-        const stableId = stableIdOf(line)
+        const stableId = line.event === 'gap' ? line.node.stableId : stableIdOf(line)
         if (stableId !== undefined) stableIds.set(id, stableId)
         unknownPeers.add(line)
         if (!isWanted(line)) {
@@ -171,6 +172,8 @@ class NodeStats {
   records = 0
   /** The number of missing records. */
   lost = 0
+  /** The gaps whose size is unknown. */
+  unknownGaps = 0
   restarts = 0
   /** Whether its first line is a restart. */
   isRestart = false
@@ -196,7 +199,7 @@ class NodeStats {
     this.id = id
   }
 
-  add(line: LogLine): void {
+  add(line: ShownLine): void {
     if (line.node.name !== '') this.name = line.node.name
     if (line.event === 'restart') {
       this.restarts++
@@ -204,7 +207,10 @@ class NodeStats {
       // After a restart, the node finds all peers again. That does not count as flapping.
       this.#peers.clear()
     }
-    if (line.event === 'gap') this.lost += line.count
+    if (line.event === 'gap') {
+      if (line.count === null) this.unknownGaps++
+      else this.lost += line.count
+    }
     if (line.event === 'record') this.#add(line)
   }
 
@@ -213,6 +219,7 @@ class NodeStats {
     if (next.name !== '') this.name = next.name
     this.records += next.records
     this.lost += next.lost
+    this.unknownGaps += next.unknownGaps
     this.restarts += next.restarts
     this.flaps += next.flaps
     this.fromMs = Math.min(this.fromMs, next.fromMs)
@@ -236,7 +243,7 @@ class NodeStats {
   }
 
   toJson() {
-    const { name, fromMs, toMs, records, rate, peak, lost, restarts } = this
+    const { name, fromMs, toMs, records, rate, peak, lost, unknownGaps, restarts } = this
     const { flaps, offsetMs, id, roundTrips, lagMaxMs = null } = this
     const [levels, events, exits] = [this.levels, this.events, this.causes].map(Object.fromEntries)
     const { count, sumMs, minMs, maxMs } = roundTrips
@@ -251,6 +258,7 @@ class NodeStats {
       levels,
       events,
       lost,
+      unknownGaps,
       restarts,
       flaps,
       exits,
@@ -335,11 +343,11 @@ const RIGHT = [4, 5, 6, 7, 8, 9, 10, 11]
 function reportOf(nodes: readonly NodeStats[]): string {
   const now = Date.now()
   const rows = nodes.map((node) => {
-    const { name, id, fromMs, toMs, records, rate, peak, levels, lost, restarts, flaps } = node
+    const { name, id, fromMs, toMs, records, rate, peak, levels, restarts, flaps } = node
     const times = [fromMs, toMs].map((at) => (Number.isFinite(at) ? formatTime({ at, now }) : ''))
     const error = levels.get('error') ?? 0
     const warning = levels.get('warning') ?? 0
-    const counts = [peak, error, warning, lost, restarts, flaps].map(String)
+    const counts = [peak, error, warning, lostOf(node), restarts, flaps].map(String)
     return [labelOf(name) || shortOf(id), id, ...times, String(records), rate.toFixed(1), ...counts]
   })
 
@@ -347,6 +355,8 @@ function reportOf(nodes: readonly NodeStats[]): string {
     const { name, id, events, causes, roundTrips, lagMaxMs, offsetMs } = node
     const lines = [`events: ${countsOf(events) || 'none'}`]
     if (causes.size > 0) lines.push(`exits: ${countsOf(causes)}`)
+    if (node.unknownGaps > 0)
+      lines.push(`runs that ended without a stop and may have lost records: ${node.unknownGaps}`)
     const { count, sumMs, minMs, maxMs } = roundTrips
     if (count > 0) {
       const figures = [minMs, sumMs / count, maxMs].map((ms) => formatPreciseDuration(ms))
@@ -359,6 +369,11 @@ function reportOf(nodes: readonly NodeStats[]): string {
   })
 
   return [tableOf(HEADS, rows, { right: RIGHT }), '', ...details].join('\n')
+}
+
+function lostOf({ lost, unknownGaps }: NodeStats): string {
+  if (unknownGaps === 0) return String(lost)
+  return lost === 0 ? '?' : `${lost}+?`
 }
 
 function labelOf(name: string): string {

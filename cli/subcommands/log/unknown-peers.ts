@@ -18,7 +18,7 @@ export class UnknownPeers {
   }
 
   /** Call it with each line, whether or not the filter wants it. */
-  add({ node }: LogLine): void {
+  add({ node }: Pick<LogLine, 'node'>): void {
     if (this.#unknown.length === 0) return
     this.#unknown = this.#unknown.filter((called) => !isNodeCalled(node, called))
     if (node.name !== '' && this.#names.size < NAMES_MAX) this.#names.add(node.name)

@@ -6,7 +6,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
 import { LogBatchSender, type PeerMessage } from '../../../protocol/log/log-batch-sender.ts'
-import type { LogEntry } from '../../../protocol/log/log-buffers.ts'
+import type { LogEntry, LogRun } from '../../../protocol/log/log-buffers.ts'
 import type { Host } from '../../host/host.ts'
 import type { PeerChange } from '../node-part.ts'
 import type { Sharing } from '../run/stop-tasks.ts'
@@ -46,6 +46,7 @@ const MET_MS = 300
 const SOUGHT_MS = 1_500
 /** A collector that is a peer, and has no connection after this time, is a problem. */
 const UNREACHED_MS = 15_000
+const CUT_TEXT = 'the last run ended without a stop, as after a power cut or a kill'
 
 /** The outputs of one node's log. Created when its level is first above `off`. */
 export class LogOutputs {
@@ -54,7 +55,7 @@ export class LogOutputs {
   readonly #node: OutletsNode
   readonly #batchSender: LogBatchSender
   readonly #unsentRecords: UnsentRecords | undefined
-  #isOff = false
+  #level: LogLevel | 'off'
   /** Undefined unless the node is started. */
   #startedAt: number | undefined
   #isServing = false
@@ -66,6 +67,7 @@ export class LogOutputs {
   constructor(host: Host, options: LogSenderOptions, node: OutletsNode) {
     this.#host = host
     this.#node = node
+    this.#level = options.level
     this.sender = new PubSocketSender(host, options, node)
     const own = this.sender.run
     const batchSender = new LogBatchSender(own)
@@ -78,6 +80,8 @@ export class LogOutputs {
         clock: host.clock,
         instant: () => this.sender.clock.read(),
         bootId: () => node.bootId(),
+        isRunning: () => this.#startedAt !== undefined && !this.#isOff,
+        handleCut: (run) => this.#logCut(run),
         rearmTimer: () => node.rearmTimer(),
       })
   }
@@ -114,7 +118,7 @@ export class LogOutputs {
 
   setLevel(level: LogLevel | 'off'): void {
     if (level === 'off') this.flush()
-    this.#isOff = level === 'off'
+    this.#level = level
     this.sender.setLevel(level)
     this.#send()
   }
@@ -232,7 +236,7 @@ export class LogOutputs {
    *   them.
    */
   save(): boolean {
-    if (this.#isOff) return true
+    if (this.#isOff && !this.#unsentRecords?.isOpen) return true
     const how = { isTooShort: this.#isTooShort }
     return this.#unsentRecords?.end(this.sender.clock.read(), how) ?? false
   }
@@ -256,6 +260,10 @@ export class LogOutputs {
     return { ...all, collectors: [...peers, ...all.collectors] }
   }
 
+  get #isOff(): boolean {
+    return this.#level === 'off'
+  }
+
   /**
    * Until when a newly started node waits for collectors to appear. It waits only if it has errors
    * or application records.
@@ -267,6 +275,15 @@ export class LogOutputs {
     if (this.#startedAt === undefined || !hasImportant) return -NEVER
     const hasMet = this.#batchSender.readerCount > 0 || this.sender.hasCollector
     return this.#startedAt + (hasMet ? MET_MS : SOUGHT_MS)
+  }
+
+  #logCut({ node }: LogRun): void {
+    this.log({
+      level: this.#level === 'error' ? LOG_LEVELS.error : LOG_LEVELS.warning,
+      event: LOG_EVENTS.warning,
+      text: CUT_TEXT,
+      fields: { cutRun: node },
+    })
   }
 
   #serve(): void {

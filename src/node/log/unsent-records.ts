@@ -65,6 +65,10 @@ interface UnsentRecordsNode {
   readonly clock: Pick<Clock, 'now' | 'timer'>
   instant(): LogInstant
   bootId(): string
+  /** Whether the node is started and logs, so that it calls end() unless its process is cut off. */
+  isRunning(): boolean
+  /** An earlier run has ended without saving its last records. */
+  handleCut(run: LogRun): void
   /** Wakes the node, because the file has a background write to start. */
   rearmTimer(): void
 }
@@ -96,6 +100,7 @@ export class UnsentRecords {
   #earlier: DatedRun[] = []
   /** A fingerprint of the file's content. Undefined after a failed write. */
   #saved: string | undefined = ''
+  #isOpen = false
   #checkAt = NEVER
   /** Whether something severe was logged since the last check. */
   #hasSevere = false
@@ -123,6 +128,11 @@ export class UnsentRecords {
     return this.#earlier.filter((run) => urgentOf(run).length > 0).length
   }
 
+  /** Whether the file says that the current run goes on (log.md 8.6). */
+  get isOpen(): boolean {
+    return this.#isOpen
+  }
+
   /** Whether the last run has ended early. Only one start learns that. */
   takeEarlyEnd(): boolean {
     const saved = this.#file.readLog((content) => content)
@@ -140,9 +150,10 @@ export class UnsentRecords {
     const known = [...this.#earlier, this.#own].map(keyOf)
     const fresh = runs.filter((run) => !known.includes(keyOf(run)))
     if (fresh.length === 0) return
-    this.#earlier = [...this.#earlier, ...fresh]
+    this.#earlier = [...this.#earlier, ...fresh.map((run) => ({ ...run, isOpen: false }))]
     this.#saved = fingerprintOf(runs)
     this.#batchSender.setEarlierRuns(this.#earlier)
+    for (const run of fresh) if (run.isOpen) this.#node.handleCut(run)
   }
 
   /** Something was logged, or a collector has confirmed records. */
@@ -152,7 +163,10 @@ export class UnsentRecords {
     if (this.#checkAt < NEVER && (this.#hasSevere || !isSevere)) return
     this.#hasSevere = isSevere
     const backoff = isSevere ? this.#severeBackoff : this.#backoff
-    this.#setTimer(Math.max(this.#node.clock.now() + UNCONFIRMED_MS, backoff.endAt))
+    // Until the file has the mark of an open run, a power cut would leave no trace of its loss.
+    const lacksMark = !this.#isOpen && this.#saved !== undefined && this.#node.isRunning()
+    const dueAt = this.#node.clock.now() + UNCONFIRMED_MS
+    this.#setTimer(lacksMark ? dueAt : Math.max(dueAt, backoff.endAt))
   }
 
   /**
@@ -208,6 +222,7 @@ export class UnsentRecords {
         how,
       )
       this.#saved = isWritten ? fingerprintOf(runs) : undefined
+      if (isWritten) this.#isOpen = runs.some(({ isOpen }) => isOpen)
       this.#isPending = how.canWait
     })
     if (how.canWait) this.#node.rearmTimer()
@@ -231,7 +246,8 @@ export class UnsentRecords {
     const bootMs = [this.#batchSender.bootMs, timeMs - at].find((ms = 0) => ms > CLOCK_SET_MS_MIN)
     const { node, name, epoch, beganAt, levelBuffers } = this.#own
     const boot = { bootId: this.#node.bootId(), dates: { endedAt: at, timeMs: bootMs } }
-    return [...earlier, { node, name, epoch, beganAt, levelBuffers, ...boot }]
+    const isOpen = !isEnd && this.#node.isRunning()
+    return [...earlier, { node, name, epoch, beganAt, levelBuffers, ...boot, isOpen }]
   }
 }
 
@@ -243,11 +259,11 @@ function keyOf({ node, epoch }: LogRun): string {
  * Changes when a level is fully saved, and with each new record. It ignores `status` records, whose
  * writes would wear out an SD card.
  */
-function fingerprintOf(runs: readonly LogRun[]): string {
+function fingerprintOf(runs: readonly DatedRun[]): string {
   const lastsOf = ({ levelBuffers }: LogRun) =>
     Array.from(levelBuffers, ([level, { last, lastNonStatus, safe }]) => {
       const its = level === LOG_LEVELS.error ? last : lastNonStatus
       return its > safe ? [`${level}:${its}`] : []
     })
-  return runs.map((run) => `${keyOf(run)} ${lastsOf(run).flat()}`).join('\n')
+  return runs.map((run) => `${keyOf(run)} ${run.isOpen === true} ${lastsOf(run).flat()}`).join('\n')
 }

@@ -397,6 +397,22 @@ t.test('log stats counts saved gaps as lost, and each number once', async (t) =>
   t.match(JSON.parse(text).nodes, wholeList([{ records: 2, lost: 33 }]))
 })
 
+t.test('a run that ended without a stop is a gap of unknown size (log.md 8.6)', async (t) => {
+  const cut = recordLine(1, { level: 'warning', event: 'warning', fields: { cutRun: PEER.uuid } })
+  const file = fileOf(t, [cut])
+  t.match((await lyre(['log', 'stats', file])).text, / 0 +1 +\? +0 +0\n/)
+  t.match((await lyre(['log', 'stats', fileOf(t, [gapLine(1, 12), cut])])).text, ' 12+? ')
+  const filtered = await lyre(['log', 'show', file, '--level', 'error'])
+  t.match(filtered.text, /^.*kitchen: an unknown number of records is missing$/)
+
+  const shown = (await lyre(['log', 'show', file, '--json'])).text.trim().split('\n')
+  const lines = shown.map((line) => JSON.parse(line))
+  t.strictSame(lines, [{ event: 'gap', time: cut.time, node: cut.node, count: null }, cut])
+  const { text, errors } = await lyre(['log', 'stats', fileOf(t, lines), '--json'])
+  t.match(JSON.parse(text).nodes, wholeList([{ lost: 0, unknownGaps: 1 }]), 'it reads its output')
+  t.equal(errors, '')
+})
+
 t.test('log stats neither takes the name of NAME/last-run nor counts its start', async (t) => {
   const nodeOf = (run: number, name: string): LogLine['node'] => {
     return { uuid: String(run).repeat(32), stableId: PEER.uuid, name, address: '127.0.0.1' }

@@ -494,3 +494,60 @@ t.test('a node holds more only for a collector, and within set limits (log.md 7.
   await simulation.run(5_000)
   t.ok(nodes[0].diagnostics().log.kept < 4_200, 'it frees what is confirmed')
 })
+
+/** Starts the node again, and gives the levels of the records that tell of a cut run. */
+async function cutsAfterRestart({ simulation, start, collect, lines }, options = {}) {
+  await start({ state: 'state', ...options })
+  await collect()
+  await simulation.run(10_000)
+  return lines.flatMap(({ record }) => (record?.fields?.cutRun ? record.level : []))
+}
+
+for (const [level, expected] of [
+  ['info', 'warning'],
+  ['error', 'error'],
+]) {
+  t.test(
+    `a node of the level ${level} logs once that its last run was cut (log.md 8.6)`,
+    async (t) => {
+      const world = create(t)
+      const { simulation, start } = world
+      const options = { state: 'state', log: { level } }
+      const pi = await start(options)
+      pi.log('error', 'the pump has stalled')
+      await simulation.run(3_000)
+      simulation.crash(pi)
+      await simulation.runUntil((await start(options)).stop())
+      t.strictSame(await cutsAfterRestart(world, options), [expected])
+    },
+  )
+}
+
+t.test('a power cut early in an outage is logged, however long the pause has become', async (t) => {
+  const world = create(t)
+  const { simulation, start, collect } = world
+  const pi = await start({ state: 'state' })
+  void pi.every(1_000, () => pi.log('info', 'reading'))
+  await simulation.run(1_800_000)
+  const collector = await collect()
+  while (String(simulation.disk('pi').readFile(FILE, 'utf8')).includes('reading'))
+    await simulation.run(10_000)
+  await simulation.runUntil(collector.stop())
+  await simulation.run(5_000)
+  simulation.crash(pi)
+  t.strictSame(await cutsAfterRestart(world), ['warning'])
+})
+
+for (const level of ['info', 'off']) {
+  t.test(`a run that stops at the level ${level} does not count as cut (log.md 8.6)`, async (t) => {
+    const world = create(t)
+    const pi = await world.start({ state: 'state' })
+    pi.log('info', 'reading')
+    await world.simulation.run(3_000)
+    pi.logLevel = level
+    await world.simulation.runUntil(pi.stop())
+    pi.log('info', 'after the stop')
+    await world.simulation.run(60_000)
+    t.strictSame(await cutsAfterRestart(world), [])
+  })
+}
