@@ -1,4 +1,4 @@
-/** Forms that are open while somebody else changes their key. */
+/** Forms that are open while somebody else changes their key, and changes that have lost. */
 
 import t from 'tap'
 import { z } from 'zod'
@@ -115,4 +115,33 @@ t.test('a key keeps the moment at which it expires, unless that is edited', asyn
   await expires.fill('1h')
   await save('cellar')
   t.ok(expiresAt() - first > 3_000_000)
+})
+
+t.test('a value that has lost a conflict is shown until its key is written', async (t) => {
+  const { server, open, beaconPort } = await openSite(t)
+  const options = {
+    keys: { pin: z.string().meta({ format: 'password' }), 'bib/*': z.string() },
+    findMs: 0,
+  }
+  const desks = []
+  for (const name of ['jury', 'finish']) {
+    const [{ lyre }] = await createNodes(t, [name], { beaconPort, state: newFolder(t) })
+    const map = await openMap(lyre, 'race', options)
+    await map.set('bib/7', `${'x'.repeat(300)} says ${name}`)
+    await map.set('pin', `secret of ${name}`)
+    await map.close()
+    desks.push(lyre)
+  }
+  const [map] = await Promise.all(desks.map((lyre) => openMap(lyre, 'race', options)))
+  await eventually('they have met', async () => (await map.conflicts()).length === 2)
+
+  const page = await open(server.url)
+  await page.getByRole('button', { name: 'Operate', exact: true }).click()
+  await page.getByRole('button', { name: /^Maps/ }).click()
+  await page.locator('summary', { hasText: 'race on' }).click()
+  await shows(page, 'Maps', /lost 2 changes.*says jury.*lost · jury/)
+  t.notMatch(await page.getByRole('list', { name: 'Lost changes' }).innerText(), 'secret of')
+
+  await map.set('bib/7', 'disqualified')
+  await shows(page, 'Maps', 'lost 1 change.')
 })

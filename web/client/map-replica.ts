@@ -170,6 +170,6 @@ export class MapCopy {
   }
 }
 
-function entryOf({ isBytes, ...entry }: ChangedEntry): MapEntry {
+export function entryOf({ isBytes, ...entry }: ChangedEntry): MapEntry {
   return { ...entry, value: isBytes ? bytesIn(entry.value, 'base64') : entry.value }
 }

@@ -29,6 +29,13 @@ export interface ChangedEntry extends MapEntry {
   readonly isBytes?: true
 }
 
+/** The reply to `{ mapConflicts: NAME }`. */
+export interface LostEntries {
+  readonly count: number
+  /** The first entries that have lost a conflict. A deletion has no value. */
+  readonly entries: readonly ChangedEntry[]
+}
+
 /** The reply to a command that has failed. `code` is the `reason` of a MapError, or `timeout`. */
 export interface MapRefusal {
   readonly failure: {

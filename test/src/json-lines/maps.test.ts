@@ -29,6 +29,21 @@ t.test('pipes and tabs get stranded entries apart from the others', async (t) =>
   t.match(await ask(tabs, 'mapChanges'), { entries: none, status: { stranded: 1 } })
 })
 
+t.test('a tab gets the entries that have lost a conflict', async (t) => {
+  const building = new Building(t)
+  for (const machine of ['a', 'b']) {
+    const node = await building.open(machine, { findMs: 0 })
+    await building.until(node.map.set('photo', Uint8Array.of(machine.charCodeAt(0))))
+    await node.stop()
+  }
+  const [b] = await building.openAll('b', 'a')
+  const command = { type: 'mapConflicts', fields: { mapConflicts: 'doors' } }
+  t.match(await building.until(new TabMaps(b.lyre).run(command)), {
+    count: 1,
+    entries: [{ key: 'photo', value: { base64: 'YQ==' }, isBytes: true, writer: 'a' }],
+  })
+})
+
 t.test('a late change from the page does not overwrite what its user has not seen', async (t) => {
   const building = new Building(t)
   const desk = await building.open('desk')

@@ -2,11 +2,12 @@
 
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { MapCopy } from '../../client/map-replica.ts'
-import type { KeysCheck } from '../../shared/maps.ts'
+import type { KeysCheck, LostEntries } from '../../shared/maps.ts'
 import type { PageState } from '../page-state.ts'
 
 /** A deploy can change the rules of a holder, and the page cannot see that in its name. */
 const RECHECK_MS = 5_000
+const LOSERS_MS = 10_000
 
 /** Follows a map while the component is there. `version` grows with each change. */
 export function useCopy(
@@ -38,31 +39,55 @@ export function useRefused(copy: MapCopy, declared: readonly string[]): readonly
     .map((key) => ({ key, value: copy.get(key)?.value, isBytes: false }))
     .filter(({ value }) => value !== undefined && !(value instanceof Uint8Array))
 
-  useEffect(() => {
-    let isCurrent = true
-    const ask = async (entries: typeof stored): Promise<string[]> => {
-      if (entries.length === 0 || !isCurrent) return []
-      // Checks run one at a time, so this one must not wait long for a silent holder.
-      const command = { mapCheck: copy.name, entries, timeoutMs: RECHECK_MS }
-      const { refusals } = await copy.ask<KeysCheck>(command, false)
-      // Each holder names only its first refusal.
-      const keys = refusals.map(({ key }) => key)
-      const rest = entries.filter(({ key }) => !keys.includes(key))
-      return rest.length === entries.length ? [] : [...keys, ...(await ask(rest))]
-    }
-
-    let timer: ReturnType<typeof setTimeout> | undefined
-    const check = async (): Promise<void> => {
-      const keys = await ask(stored).catch(() => [])
-      if (!isCurrent) return
-      setRefused(keys)
-      timer = setTimeout(check, RECHECK_MS)
-    }
-    void check()
-    return () => {
-      isCurrent = false
-      clearTimeout(timer)
-    }
-  }, [copy, JSON.stringify(stored), copy.status?.holders.join()])
+  const ask = async (entries: typeof stored, signal: AbortSignal): Promise<string[]> => {
+    if (entries.length === 0 || signal.aborted) return []
+    // Checks run one at a time, so this one must not wait long for a silent holder.
+    const command = { mapCheck: copy.name, entries, timeoutMs: RECHECK_MS }
+    const { refusals } = await copy.ask<KeysCheck>(command, false)
+    // Each holder names only its first refusal.
+    const keys = refusals.map(({ key }) => key)
+    const rest = entries.filter(({ key }) => !keys.includes(key))
+    return rest.length === entries.length ? [] : [...keys, ...(await ask(rest, signal))]
+  }
+  useEffect(
+    () => poll((signal) => ask(stored, signal).catch(() => []), setRefused, RECHECK_MS),
+    [copy, JSON.stringify(stored), copy.status?.holders.join()],
+  )
   return refused
+}
+
+/** The entries that have lost a conflict. A holder can keep a new one without a change of the map. */
+export function useLosers(copy: MapCopy): LostEntries {
+  const [losers, setLosers] = useState<LostEntries>({ count: 0, entries: [] })
+  const versions = losers.entries.map(({ key }) => copy.get(key)?.writtenAt)
+  const ask = () => copy.ask<LostEntries>({ mapConflicts: copy.name }, true).catch(() => losers)
+  useEffect(
+    () => poll(ask, setLosers, LOSERS_MS),
+    [copy, versions.join(), copy.status?.holders.join()],
+  )
+  return losers
+}
+
+/**
+ * Asks now, and again after each answer and a pause.
+ * @returns a function that ends this.
+ */
+function poll<Answer>(
+  ask: (signal: AbortSignal) => Promise<Answer>,
+  take: (answer: Answer) => void,
+  pauseMs: number,
+): () => void {
+  const end = new AbortController()
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const next = async (): Promise<void> => {
+    const answer = await ask(end.signal)
+    if (end.signal.aborted) return
+    take(answer)
+    timer = setTimeout(next, pauseMs)
+  }
+  void next()
+  return () => {
+    end.abort()
+    clearTimeout(timer)
+  }
 }

@@ -22,11 +22,13 @@ interface RowProps {
   readonly shownKey: string | undefined
   readonly toggleSecret: (key: string) => void
   readonly isStranded?: boolean
+  /** Whether the entry has lost a conflict. Its value is shown whole, because no form has it. */
+  readonly isLost?: boolean
   readonly children?: ComponentChildren
 }
 
 export function MapRow(props: RowProps): VNode {
-  const { row, settings, actions, isStranded } = props
+  const { row, settings, actions, isStranded, isLost } = props
   const { key, value, writer, writtenAt = 0, expiresInMs } = row
   const title = settings.titleOf(key)
   const name = title === key ? label(key) : `${label(key)}: ${label(title)}`
@@ -39,8 +41,10 @@ export function MapRow(props: RowProps): VNode {
           <Name of={title} />
         </b>{' '}
         {value !== undefined && <Value {...props} />}
+        {value === undefined && isLost && 'deleted'}
         <p>
           {isStranded && <span class="failure">stranded · </span>}
+          {isLost && <span class="failure">lost · </span>}
           {title !== key && (
             <>
               <Name of={key} /> ·{' '}
@@ -65,10 +69,12 @@ export function MapRow(props: RowProps): VNode {
               toggle={() => props.toggleSecret(key)}
             />
           )}
-          <button type="button" aria-label={`Change ${name}`} onClick={() => actions.take(row)}>
-            Change
-          </button>
-          {writer !== undefined && (
+          {!isLost && (
+            <button type="button" aria-label={`Change ${name}`} onClick={() => actions.take(row)}>
+              Change
+            </button>
+          )}
+          {writer !== undefined && !isLost && (
             <button type="button" aria-label={`Delete ${name}`} onClick={() => actions.remove(key)}>
               Delete
             </button>
@@ -80,11 +86,11 @@ export function MapRow(props: RowProps): VNode {
   )
 }
 
-function Value({ row: { key, value, writer }, settings, refused }: RowProps): VNode {
+function Value({ row: { key, value, writer }, settings, refused, isLost }: RowProps): VNode {
   const field = settings.get(key)?.field ?? { kind: 'other' }
   const words = formatValue(field, value) ?? (hasSecret(field) ? MASK : undefined)
   const json = value instanceof Uint8Array ? counted(value.length, 'byte') : textOf(value)
-  const text = <bdi>{plain(words ?? json, SHOWN_LENGTH_MAX)}</bdi>
+  const text = <bdi>{plain(words ?? json, isLost ? Infinity : SHOWN_LENGTH_MAX)}</bdi>
   const isInvalid =
     writer !== undefined && (refused.includes(key) || hasMistake(fill(field, new Map(), value)))
   return (

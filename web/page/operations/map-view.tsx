@@ -4,7 +4,7 @@
 import { render, type VNode } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
-import type { MapCopy } from '../../client/map-replica.ts'
+import { entryOf, type MapCopy } from '../../client/map-replica.ts'
 import { hasSecret } from '../../shared/secrets.ts'
 import { formatValue } from '../fields/field-texts.ts'
 import { useShownSecret } from '../fields/show-secret.tsx'
@@ -13,7 +13,7 @@ import { counted, inOrder, plain } from '../text-formatting.ts'
 import { numberOf, Search } from './list-components.tsx'
 import { type Row, textOf, useEditor } from './map-editor.ts'
 import { EntryForm } from './map-form.tsx'
-import { useCopy, useRefused } from './map-hooks.ts'
+import { useCopy, useLosers, useRefused } from './map-hooks.ts'
 import { MapRow } from './map-row.tsx'
 import { type Declarations, DeclaredSettings } from './map-settings.ts'
 
@@ -57,6 +57,7 @@ function OpenMap({ name, pageState, canAct, descriptions, secrets }: ViewProps):
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(SHORT_LIST)
   const stranded = useStranded(copy)
+  const losers = useLosers(copy)
   const [shownKey, toggleSecret] = useShownSecret()
   const settings = useMemo(
     () => new DeclaredSettings(name, { descriptions, secrets }, shownKey),
@@ -104,6 +105,19 @@ function OpenMap({ name, pageState, canAct, descriptions, secrets }: ViewProps):
             <MapRow key={entry.key} {...common} row={entry} isStranded />
           ))}
         </ul>
+      )}
+      {losers.count > 0 && (
+        <>
+          <p class="failure">
+            Conflicts have lost {counted(losers.count, 'change')}. To end one, save its key again
+            with the right value. <code>lyre map get --conflicts</code> lists them all.
+          </p>
+          <ul class="cards entries" aria-label="Lost changes">
+            {losers.entries.slice(0, MORE_ROWS).map((entry, index) => (
+              <MapRow key={index} {...common} refused={[]} row={entryOf(entry)} isLost />
+            ))}
+          </ul>
+        </>
       )}
       {(keys.length > SHORT_LIST || search !== '') && (
         <Search name="Find a key or a value" value={search} onInput={setSearch} />

@@ -111,16 +111,12 @@ export class ChangeLog {
   }
 }
 
-/**
- * Converts the first entries to JSON, as many as fit into one reply. Entries without a value are
- * skipped.
- */
+/** Converts the first entries to JSON, as many as fit into one reply. */
 export function firstToJson(entries: readonly MapEntry[]): ChangedEntry[] {
   const first: ChangedEntry[] = []
   let bytes = 0
   for (const entry of entries) {
     if (bytes >= REPLY_BYTES) break
-    if (entry.value === undefined) continue
     bytes += bytesOfData(entry)
     first.push({
       ...entryToJson(entry),

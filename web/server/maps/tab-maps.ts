@@ -32,7 +32,13 @@ import {
   MapError,
   MapTimeoutError,
 } from '../../../src/libraries/maps/index.ts'
-import type { ChangedEntry, MapChanges, MapCursor, MapRefusal } from '../../shared/maps.ts'
+import type {
+  ChangedEntry,
+  LostEntries,
+  MapChanges,
+  MapCursor,
+  MapRefusal,
+} from '../../shared/maps.ts'
 import { ChangeLog, firstToJson } from './change-log.ts'
 
 /** The command with which a tab reads a map. */
@@ -43,6 +49,9 @@ export const MAP_QUERY: Shape = {
 
 /** The command with which the page reads the stranded entries of a map. */
 export const STRANDED_QUERY: Shape = { needed: { mapStranded: NAME } }
+
+/** The command with which the page reads the values that have lost a conflict. */
+export const CONFLICTS_QUERY: Shape = { needed: { mapConflicts: NAME } }
 
 const ENTRY = objectOf({ needed: { key: TEXT, value: ANY }, optional: { isBytes: BOOLEAN } })
 const ENTRIES: Field = (list, name) => {
@@ -105,7 +114,7 @@ export class TabMaps {
    */
   async run(
     command: Command,
-  ): Promise<MapChanges | ChangedEntry[] | MapCheck | MapRefusal | undefined> {
+  ): Promise<MapChanges | ChangedEntry[] | LostEntries | MapCheck | MapRefusal | undefined> {
     const { [command.type]: given, after, waits, entries, timeoutMs, withKeys } = command.fields
     const name = given as string
     const use = this.#uses.get(name) ?? this.#open(name)
@@ -115,7 +124,12 @@ export class TabMaps {
     try {
       const log = await use.opened
       if (command.type === 'mapStranded') {
-        return firstToJson(strandedOf(await fetchUnruled(this.#parent, log.map), '*'))
+        const stranded = strandedOf(await fetchUnruled(this.#parent, log.map), '*')
+        return firstToJson(stranded.filter(({ value }) => value !== undefined))
+      }
+      if (command.type === 'mapConflicts') {
+        const losers = (await log.map.conflicts()).map(({ lost }) => lost)
+        return { count: losers.length, entries: firstToJson(losers) }
       }
       if (command.type === 'mapCheck') {
         if (withKeys) return await checkWrites(use.node, log.map, entries as MapEntry[])

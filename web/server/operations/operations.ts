@@ -17,6 +17,7 @@ import type { FailedJobsQuery } from '../../shared/jobs.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {
+  CONFLICTS_QUERY,
   MAP_CHECK,
   MAP_QUERY,
   STRANDED_QUERY,
@@ -56,6 +57,7 @@ const QUERIES: Readonly<Record<string, Shape>> = {
   feedTail: { needed: { feedTail: NAME } },
   mapChanges: MAP_QUERY,
   mapStranded: STRANDED_QUERY,
+  mapConflicts: CONFLICTS_QUERY,
 }
 
 /**
@@ -166,6 +168,7 @@ export function createOperations(options: OperationsOptions): () => TabOperation
         case 'mapCheck':
         case 'mapChanges':
         case 'mapStranded':
+        case 'mapConflicts':
         case 'mapSet':
         case 'mapDelete':
         case 'mapSynced':
