@@ -9,6 +9,7 @@ import { saveFeed } from '../../../src/libraries/feeds/index.ts'
 import { offers, publish } from '../../../src/libraries/files/index.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { Farm } from './feeds/farm.ts'
+import { Building } from './maps/building.ts'
 
 /** Copies a folder of samples to a simulated disk. */
 function copy(sample, disk, to) {
@@ -109,6 +110,38 @@ t.test('the records of a run without a collector arrive after the next start', a
   await simulation.runUntil(Promise.all([collector.start(), job.start()]))
   await simulation.run(10_000)
   t.match(lines.join('\n'), /watered.*"litres":3/)
+})
+
+t.test('a run that was saved before its end counts as cut', async (t) => {
+  const simulation = new Simulation({ seed: 2 })
+  copy('unsent-log-open', simulation.disk('job'), '/state')
+  const job = simulation.createLyre({ state: '/state', log: { level: 'info' } }, { machine: 'job' })
+  const collector = simulation.createCollector()
+  const texts = []
+  collector.on('record', ({ record }) => texts.push(record.text))
+
+  await simulation.runUntil(Promise.all([collector.start(), job.start()]))
+  await simulation.run(10_000)
+  t.match(texts.join('\n'), /watered\nthe last run ended without a stop/)
+})
+
+t.test('a map keeps its loser, and knows which write no other holder has', async (t) => {
+  const building = new Building(t)
+  copy('maps-conflicts', building.disk('jury'), '/state/maps')
+  for (let run = 1; run <= 10; run++) {
+    const office = await building.open('office', { findMs: 0 })
+    await office.set('bib/8', run)
+    await office.stop()
+  }
+  const [, jury] = await building.openAll('office', 'jury')
+  const conflicts = await building.until(jury.map.conflicts())
+  t.same(
+    conflicts.map(({ kept, lost }) => [kept.value, lost.value]),
+    [
+      ['finished', 'disqualified'],
+      [10, 'retired'],
+    ],
+  )
 })
 
 t.test('a later version replaces a fetched file without overwrite', async (t) => {

@@ -133,3 +133,13 @@ t.test('entries that the logger has refused are a gap after the last saved one',
   t.has(entries, wholeList([{ writer: 'bed', value: 1 }]))
   t.has(gaps, wholeList([{ writer: 'bed', count: 2, cause: 'unsaved', isRefused: true }]))
 })
+
+t.test('only the writer that the logger has seen vanish is a doubt', async (t) => {
+  const farm = new Farm()
+  unpack('saved-feed-writers', farm.disk('logger'), '/saved')
+  const doubts = []
+  const entries = await exportOf(t, farm, { onWarning() {}, onDoubt: (one) => doubts.push(one) })
+
+  t.equal(entries.length, 3)
+  t.has(doubts, wholeList([{ cause: 'absent', writer: 'shed' }]))
+})

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'
 import { decodeReplaced } from '../../../../../protocol/feeds/saved-state.ts'
+import { FirstVisit } from '../../../../../src/libraries/feeds/first-visit.ts'
 import { wholeList } from '../../../../support/list-patterns.ts'
 import { Machine } from './machine.ts'
 
@@ -45,6 +46,12 @@ t.test('a segment that ends in padding opens whole, and goes on', async (t) => {
   t.ok(pi.bytes() < 4_096, 'the padding is cut off')
   await pi.append('three')
   t.same([await pi.texts(), pi.problems], [['"one"', '"two"', 'three'], []])
+})
+
+t.test('a feed that has had a look remembers it', async (t) => {
+  const pi = machineWith('feeds-visited')
+  const { hasHappened } = await pi.wait(FirstVisit.load(await pi.open()))
+  t.same([hasHappened, await pi.texts(), pi.problems], [true, ['"fox"'], []])
 })
 
 t.test('the replaced devices are read with the folders of the known readers', async (t) => {
