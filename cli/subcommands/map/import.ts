@@ -1,5 +1,5 @@
-// `lyre map import`: writes the keys of a JSON object, or the entries that `lyre map get --json` has
-// printed.
+// `lyre map import`: writes the keys of a JSON object, or the entries that `lyre map get --json`
+// has printed.
 
 import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'

@@ -1,5 +1,5 @@
-// Names the known readers that lack entries which a limit is about to delete, or to hold up. It also
-// reports many entries that wait for a first reader.
+// Names the known readers that lack entries which a limit is about to delete, or to hold up. It
+// also reports many entries that wait for a first reader.
 
 import { andMore } from '../../../protocol/base/short-lists.ts'
 import { splitReaderKey } from '../../../protocol/feeds/reader-ids.ts'

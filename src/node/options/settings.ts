@@ -105,7 +105,9 @@ export interface Settings {
   readonly wire: ((event: WireEvent) => void) | undefined
   readonly overflow: ReadonlyMap<string, OverflowPolicy>
   readonly limits: LyreLimits
-  /** The limits of the log while a collector awaits its records: only those that the program set. */
+  /**
+   * The limits of the log while a collector awaits its records: only those that the program set.
+   */
   readonly awaitedLogLimits: { readonly recordsMax: number; readonly bytesMax: number }
 }
 

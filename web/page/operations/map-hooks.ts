@@ -56,7 +56,9 @@ export function useRefused(copy: MapCopy, declared: readonly string[]): readonly
   return refused
 }
 
-/** The entries that have lost a conflict. A holder can keep a new one without a change of the map. */
+/**
+ * The entries that have lost a conflict. A holder can keep a new one without a change of the map.
+ */
 export function useLosers(copy: MapCopy): LostEntries {
   const [losers, setLosers] = useState<LostEntries>({ count: 0, entries: [] })
   const versions = losers.entries.map(({ key }) => copy.get(key)?.writtenAt)
