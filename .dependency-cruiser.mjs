@@ -68,7 +68,7 @@ const HELPERS =
 
 /** What the command and the fleet code need of nodes, and users do not. */
 const UNEXPORTED =
-  'protocol/status/shared-causes.ts src/libraries/devices/has-devices.ts src/saved-key-file.ts'
+  'protocol/status/shared-causes.ts src/libraries/devices/has-devices.ts src/libraries/feeds/hand-over.ts src/saved-key-file.ts'
 
 /** The project file, lines of JSON, formats of downloads and visitors: no part of the API. */
 const SHARED = 'src/project/ src/json-lines/ src/formats/ src/visitors/'
@@ -89,7 +89,7 @@ const IMPORTS_ONLY = {
   'src/fleet/': `protocol/base/ protocol/updates/ protocol/zre/zre.ts src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts ${NODE_INTERNALS} src/base/credentials.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/base/text-encoding.ts src/index.ts ${LIBRARY_ENTRIES} ${UNEXPORTED}`,
   'src/log-store/': `src/index.ts src/json-lines/ src/base/disk-reserve.ts ${HELPERS}`,
-  'src/pipe/': `src/index.ts src/node/log/foreign-levels.ts src/node/log/stream-backpressure.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
+  'src/pipe/': `src/index.ts src/node/log/foreign-levels.ts src/node/log/stream-backpressure.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS} ${UNEXPORTED}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/collector/ src/node/events/ src/node/options/ src/node/pairing/ src/node/security/ sim/scenarios/files/`,

@@ -128,7 +128,15 @@ export function isInherited(
  * the right to write them.
  */
 export function strandedOf(entries: readonly ReviewedEntry[], pattern: string): ReviewedEntry[] {
-  return entries.filter(({ key, isStranded }) => isStranded && matches(pattern, key))
+  return matching(entries, pattern).filter(({ isStranded }) => isStranded)
+}
+
+/** The entries or conflicts whose keys match a pattern. */
+export function matching<Item extends Pick<MapEntry, 'key'>>(
+  items: readonly Item[],
+  pattern: string,
+): Item[] {
+  return items.filter(({ key }) => matches(pattern, key))
 }
 
 /** Names the signing device, because the name of a node says little once its device is revoked. */

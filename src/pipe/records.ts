@@ -14,6 +14,7 @@ import {
 import { type JsonLine, valueFromJson } from '../json-lines/event-lines.ts'
 import { failureToJson } from '../json-lines/maps.ts'
 import { MemoryLimit } from '../json-lines/memory-limit.ts'
+import { handOver } from '../libraries/feeds/hand-over.ts'
 import {
   type AppendOptions,
   type Feed,
@@ -22,7 +23,6 @@ import {
 } from '../libraries/feeds/index.ts'
 import { levelOf } from '../node/log/foreign-levels.ts'
 import { StreamBackpressure } from '../node/log/stream-backpressure.ts'
-import { handOver } from './hand-over.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 
 /** The memory limit for appends that wait for the disk. */

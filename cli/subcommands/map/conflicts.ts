@@ -1,10 +1,9 @@
 // `lyre map get --conflicts`: prints the values that have lost a conflict, beside the kept ones.
 
-import { matches } from '../../../protocol/base/glob-patterns.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import type { Synced } from '../../../src/index.ts'
 import { valueToJson } from '../../../src/json-lines/data.ts'
-import { sidesToJson } from '../../../src/json-lines/maps.ts'
+import { matching, sidesToJson } from '../../../src/json-lines/maps.ts'
 import type { MapConflict, MapEntry, SharedMap } from '../../../src/libraries/maps/index.ts'
 import { completenessOf } from '../../../src/visitors/incomplete-results.ts'
 import { formatTime } from '../../shared/event-formatter.ts'
@@ -17,7 +16,7 @@ export async function printConflicts(
   pattern: string,
   isJson: boolean,
 ): Promise<number> {
-  const conflicts = (await map.conflicts({ signal })).filter(({ key }) => matches(pattern, key))
+  const conflicts = matching(await map.conflicts({ signal }), pattern)
   const { holders } = map.status()
   printJson({
     reply: 'conflicts',

@@ -1,6 +1,5 @@
 // Reads a plain JSON object of keys and values for `lyre map import`.
 
-import { isKey } from '../../../protocol/maps/entry.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
 import { valueFromJson } from '../../../src/json-lines/event-lines.ts'
@@ -44,5 +43,5 @@ function isFailedBackup(json: object): boolean {
     typeof reply === 'string' && ('map' in json || 'maps' in json || 'entries' in json)
   const isError = event === 'error' && typeof time === 'number'
   const [first] = Array.isArray(entries) ? entries : []
-  return isReply || isError || (isKey(first?.key) && 'value' in first)
+  return isReply || isError || (typeof first?.key === 'string' && 'value' in first)
 }

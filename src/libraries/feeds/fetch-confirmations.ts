@@ -11,9 +11,10 @@ import { countOf, intersect, subtract } from '../../../protocol/feeds/ranges.ts'
 import { captureSite, listNames, quoted, ResettableTimer, type Waiters, withSite } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { DeliveryError } from './errors.ts'
+import { leastMsOf } from './hand-over.ts'
 import { findLastEntries, type LastEntries } from './last-entries.ts'
 import type { FeedLogServer } from './log-server.ts'
-import { type EntryId, leastMsOf } from './options.ts'
+import type { EntryId } from './options.ts'
 import { settleGroup, type Wait, WaitGroups, Waits, type WaitTarget } from './pending-waits.ts'
 import type { LogSummary } from './store/types.ts'
 import type { FeedWaitOptions } from './types.ts'
@@ -175,7 +176,7 @@ export class FetchConfirmations {
     })
   }
 
-  /** See `handOverOptions()`. */
+  /** See `handOver()`. */
   #watchHandOver(wait: Wait, goals: readonly WaitTarget[], leastMs: number): ResettableTimer {
     const { clock, links, reports } = this.#context
     const leastAt = clock.now() + leastMs

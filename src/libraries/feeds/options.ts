@@ -132,21 +132,6 @@ export function tailOptions(count: number): object {
   return { peek: true, [TAIL_COUNT]: count }
 }
 
-const LEAST_MS = Symbol('leastMs')
-
-/**
- * Makes fetched() wait for `leastMs`, and beyond that only while a present reader or keeper makes
- * progress. Commands use it, because an absent reader must not delay each run of a cron job.
- */
-export function handOverOptions(leastMs: number): object {
-  return { [LEAST_MS]: leastMs }
-}
-
-/** The time of handOverOptions(), if these are such options. */
-export function leastMsOf(options: object): number | undefined {
-  return LEAST_MS in options ? Number(options[LEAST_MS]) : undefined
-}
-
 /** @throws UsageError if an option of read() is wrong. */
 export function readSettingsOf(options: ReadOptions): ReadSettings {
   const names = {
