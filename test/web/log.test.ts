@@ -7,8 +7,8 @@ import { wholeList } from '../support/list-patterns.ts'
 import { startNodes } from '../support/simulation.ts'
 
 /** The log at the node `host`, whose peers ada and bob log. */
-async function start(t) {
-  const loggers = ['ada', 'bob'].map((name) => ({ name, log: { level: 'debug' } }))
+async function start(t, limits = {}) {
+  const loggers = ['ada', 'bob'].map((name) => ({ name, log: { level: 'debug' }, limits }))
   const { simulation, nodes } = await startNodes(t, { name: 'host' }, ...loggers)
   const [host, ada, bob] = nodes
   const log = new LiveLog(host)
@@ -59,7 +59,7 @@ t.test('the server watches only until a minute after the last query', async (t) 
 })
 
 t.test('lost records and restarts are rows, and records name their peers', async (t) => {
-  const { simulation, ada, look } = await start(t)
+  const { simulation, ada, look } = await start(t, { logRecordsMax: 4_096 })
   await look()
   for (let count = 0; count < 5_000; count++) ada.log('warning', 'dry')
   t.match(

@@ -1,6 +1,6 @@
 // Learns whether another holder has this node's writes, even if the program never calls synced().
 // Without that, a holder that was off could not tell a lost write from an overwritten one.
-// Spec: maps.md 2.4 and 6.5.
+// Spec: maps.md 2.4 and 6.
 
 import type { ResettableTimer } from '../kit.ts'
 import type { MapConfirmations } from './confirmations.ts'

@@ -615,7 +615,7 @@ t.test('a viewer gets the unseen rest of a saved run once (log.md 8.4)', async (
   t.equal(world.collector.diagnostics(0).refused.duplicate, 0)
 })
 
-t.test('a run holds 32 MiB for a collector, until that leaves (log.md 7.10)', async (t) => {
+t.test('a run holds 32 MiB for a collector, until it leaves (log.md 7.10, 7.11)', async (t) => {
   const limits = { recordsMax: 10, bytesMax: 1e6, awaited: { recordsMax: 1e9, bytesMax: 1e9 } }
   const run = new OwnRun({ node: NODE, name: 'pi', epoch: 5, beganAt: 0, ...limits }, () => {})
   const courier = new LogBatchSender(run)
@@ -632,4 +632,17 @@ t.test('a run holds 32 MiB for a collector, until that leaves (log.md 7.10)', as
   t.strictSame(behind(), [DESK])
   courier.handleExit(DESK)
   t.strictSame([log(0).size, behind()], [10, []])
+})
+
+t.test('only a run that goes on is saved as open (log.md 8.6)', async (t) => {
+  const dated = (node, isOpen) => {
+    const { name, epoch, beganAt, levelBuffers } = runOf(node)
+    const dates = { endedAt: 0, timeMs: TODAY }
+    return { node, name, epoch, beganAt, levelBuffers, bootId: 'boot', dates, isOpen }
+  }
+  const saved = JSON.stringify(saveRuns([dated(FORMER, false), dated(NODE, true)]))
+  t.strictSame(
+    restoreRuns(JSON.parse(saved), 'next boot').map(({ isOpen }) => isOpen),
+    [undefined, true],
+  )
 })

@@ -47,7 +47,7 @@ t.test('a write that never left its holder is a conflict, even after a restart',
   )
 })
 
-t.test('a closing waits only for an unconfirmed write, and briefly (maps.md 6.5)', async (t) => {
+t.test('a closing waits only for an unconfirmed write, and briefly (maps.md 6)', async (t) => {
   const building = new Building(t)
   const closingMsOf = async ({ map }) => {
     const beganAt = building.simulation.now
