@@ -59,7 +59,7 @@ export function declareAppend(subcommand: Subcommand): void {
     prefix: ['feed'],
   })
   const [usual, long, scan] = [WAIT_MS, CONFIRM_MS, SCAN_WAIT_MS].map(formatDuration)
-  const wait = `the most time for other nodes (default: while one makes progress, or else ${usual}; ${long} with --confirm, ${scan} with --scan)`
+  const wait = `time for other nodes; progress extends only the default (default ${usual}; ${long} with --confirm, ${scan} with --scan)`
   withStore(subcommand, [
     ['--expires <duration>', 'readers skip it after this time', parseDuration],
     ['--confirm', 'fail unless a reader has finished it in time'],
