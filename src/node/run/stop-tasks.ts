@@ -100,6 +100,8 @@ interface Steps {
   requests(hurry: AbortSignal, graceEnd: AbortSignal): Promise<unknown> | undefined
   /** Libraries send or save what is queued. The hooks of `lyre.beforeStop()` run here. */
   flush(context: Parameters<StopHook>[0], report: ReportUnsent): unknown
+  /** Jobs that may run only once finish. They get all the time of the stop. */
+  unrepeatable(): RunningWork | undefined
   /** Comes before `stores`, and again after `deliver`. */
   share(): Sharing[]
   /** Like `flush`, for stores, which stay open until the rounds and requests have ended. */

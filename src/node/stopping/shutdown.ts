@@ -162,6 +162,8 @@ export class Shutdown {
     if (this.#run.isCleaningUp) await this.#letProgramCleanUp(handlersEnd)
     callHooks('flush')
     if (handlersEnd !== undefined) await handlersEnd
+    const jobs = [...this.#run.tasksOf('unrepeatable')].flatMap((task) => task() ?? [])
+    if (jobs.length > 0) await this.#letJobsFinish(jobs)
     const sharing = this.#share()
     if (sharing !== undefined) await sharing
     callHooks('stores')
@@ -244,6 +246,15 @@ export class Shutdown {
       await this.#waitLong(haveEnded, deadlines.forHandlers(), running)
     }
     deadlines.restart()
+  }
+
+  /** A timeout gives no warning here, because the worker names its jobs. */
+  async #letJobsFinish(jobs: readonly RunningWork[]): Promise<void> {
+    const limits = this.#deadlines.forUnrepeatable()
+    if (limits.timeoutMs === 0) return
+    const running = this.#follow(jobs)
+    await this.#waitLong(() => running().length === 0, limits, running)
+    this.#deadlines.restart()
   }
 
   async #callHook(task: StopTask<'flush'>, context: Parameters<StopHook>[0]): Promise<void> {

@@ -1,6 +1,6 @@
-// The three deadlines of a stop (shutdown.ts). Most steps share the brief one, which is a second by
+// The deadlines of a stop (shutdown.ts). Most steps share the brief one, which is a second by
 // default. The program's running handlers and the recipients of its messages get longer. A
-// `lingerMs` of the program replaces all three.
+// `lingerMs` of the program replaces all of them.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Linger } from '../run/run.ts'
@@ -10,6 +10,8 @@ import type { DeliveryLimits } from '../run/stop-tasks.ts'
 export const BRIEF_MS = 1_000
 /** After this time, a running handler of the program counts as stuck. */
 const HANDLERS_MS = 30_000
+/** The time of a whole stop that waits for a job, as after a signal. */
+const UNREPEATABLE_MS = 60_000
 /**
  * The rest of the time is reserved, so that a peer that does not read cannot prevent the goodbye.
  */
@@ -26,6 +28,7 @@ export class StopDeadlines {
   readonly isPatient: boolean
   readonly #now: () => number
   readonly #readersMs: number
+  readonly #unrepeatableUntil: number
   #briefMs: number
   #beganAt: number
 
@@ -37,6 +40,7 @@ export class StopDeadlines {
     this.#readersMs = lingerMs === undefined ? HANDLERS_MS : lingerMs - BRIEF_MS
     this.#briefMs = lingerMs ?? BRIEF_MS
     this.#beganAt = now()
+    this.#unrepeatableUntil = this.#beganAt + (lingerMs ?? UNREPEATABLE_MS) - BRIEF_MS
     this.isProlonged = this.#briefMs > BRIEF_MS
   }
 
@@ -60,6 +64,11 @@ export class StopDeadlines {
   /** For running rounds and calls, after brief(). */
   forHandlers(): DeliveryLimits {
     return this.#limits(this.isPatient ? HANDLERS_MS : 0)
+  }
+
+  /** For jobs that may run only once, after forHandlers(). */
+  forUnrepeatable(): DeliveryLimits {
+    return this.#limits(this.#unrepeatableUntil - this.#now())
   }
 
   /** For the recipients of the program's messages, after brief(). A dead one exits by itself. */
