@@ -3,6 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
+import { readArguments as readFields } from '../../protocol/descriptions/fields.ts'
 import { notUtf8 } from '../../src/base/text-encoding.ts'
 import { listNames, sanitize } from '../../src/base/wording.ts'
 import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
@@ -25,6 +26,7 @@ import {
   type Server,
   servers,
   use,
+  watchDescriptions,
   watchServers,
 } from '../../src/libraries/services/index.ts'
 import { describeMissing, missingNames } from '../../src/visitors/incomplete-results.ts'
@@ -62,7 +64,8 @@ interface CallSettings extends NodeSettings, JsonLimitSettings {
 interface Request {
   readonly service: string
   readonly method: string
-  readonly args: readonly unknown[]
+  /** The arguments as a server describes them. */
+  readonly argsFor: (peer: Peer | undefined) => readonly unknown[]
   readonly options: {
     readonly timeoutMs: number
     readonly findMs: number
@@ -139,7 +142,8 @@ async function callMethod(
     const { lyre, signal } = visit
     const { timeout: timeoutMs = TIMEOUT_MS } = settings
     const findMs = settings.scan ? SCAN_WAIT_MS : FIND_MS
-    const request = { service, method, args, options: { timeoutMs, findMs, signal } }
+    const argsFor = keepStrings(lyre, { service, method }, words, args)
+    const request = { service, method, argsFor, options: { timeoutMs, findMs, signal } }
     const isTerminal = 'isTTY' in io.errors && io.errors.isTTY === true
     const printResult = printer(visit, settings, isTerminal)
 
@@ -217,7 +221,7 @@ function isRefusal(error: unknown): error is CallError {
 
 async function callOne(
   { lyre, output }: Visit,
-  { service, method, args, options }: Request,
+  { service, method, argsFor, options }: Request,
   peer: Peer | undefined,
   printResult: Print,
 ): Promise<void> {
@@ -225,7 +229,7 @@ async function callOne(
     ...options,
     ...(peer !== undefined && { peer }),
   })
-  for await (const value of methodOf(remote, method)(...args)) {
+  for await (const value of methodOf(remote, method)(...argsFor(peer))) {
     printResult(value, peer)
     await output.ready()
   }
@@ -282,13 +286,22 @@ async function callAll(
   printResult: Print,
 ): Promise<number> {
   const { lyre, signal, output, warn } = visit
-  const { service, method, args, options } = request
+  const { service, method, argsFor, options } = request
   lyre.on('warning', ({ code }) => {
     if (code === 'list-incomplete') warn(describeMissing({ isComplete: false, missing: [] }))
   })
   const statuses = lyre.watchStatus()
   const called = new Set<string>()
-  const replies = methodOf(all(lyre, defineService(service), options), method)(...args)
+  // Without a lasting watch, the node would warn that the search for one server has missed others.
+  watchServers(lyre, () => {})
+  const first = await findServer(
+    visit,
+    ({ services }) => services.includes(service),
+    options.findMs,
+  )
+  // If no peer was found, call anyway, so that the library reports the reason.
+  const remote = all(lyre, defineService(service), first ? options : { ...options, findMs: 0 })
+  const replies = methodOf(remote, method)(...argsFor(first))
   let code = 0
   for await (const { peer, value, error } of replies as AsyncIterable<Reply<unknown>>) {
     signal.throwIfAborted()
@@ -345,6 +358,32 @@ function parseWords(
     if (warning !== undefined) errors.write(`lyre: argument ${index + 1} ${warning}\n`)
     return value
   })
+}
+
+/**
+ * A word such as 1042.10 stays as it was typed if the server describes its argument as a string.
+ * Call this before servers(), so that the description of a server arrives before its services.
+ * @param args the words as JSON.
+ */
+function keepStrings(
+  lyre: Visit['lyre'],
+  { service, method }: Pick<Request, 'service' | 'method'>,
+  words: readonly string[],
+  args: readonly unknown[],
+): Request['argsFor'] {
+  if (words.every((_, index) => typeof args[index] === 'string')) return () => args
+
+  const descriptions = watchDescriptions(lyre)
+  return (server) => {
+    const { methods = [] } = (server && descriptions.get(server.uuid)) ?? {}
+    const described = methods.find((one) => one.service === service && one.method === method)
+    const fields = readFields(described?.schema) ?? []
+    return args.map((value, index) => {
+      const field = fields[index]
+      const isValid = typeof value === 'string' || (value === null && field?.isNullable)
+      return field?.kind === 'string' && !isValid ? words[index] : value
+    })
+  }
 }
 
 /**

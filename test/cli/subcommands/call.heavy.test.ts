@@ -114,10 +114,15 @@ t.test('call gives advice about the network only if it has reached no server', a
   }
 })
 
-t.test('call says how to pass digits as a string', async (t) => {
+t.test('call passes digits as a string if that is described, and else says how to', async (t) => {
   const { simulation, nodes } = await startNodes(t, { name: 'ada' })
-  serve(nodes[0], defineService('safe', { open: { arguments: z.tuple([z.string()]) } }), {
-    open() {},
+  const safe = defineService('safe', {
+    label: { arguments: z.tuple([z.string(), z.number(), z.string().nullable()]) },
+    open: { arguments: z.array(z.string()) },
+  })
+  serve(nodes[0], safe, { label: (...args) => args, open() {} })
+  t.has(await lyre(['call', 'safe.label', '1.50', '1.50', 'null'], { simulation }), {
+    text: '["1.50",1.5,null]',
   })
   t.match(await lyre(['call', 'safe.open', '1234'], { simulation }), {
     code: 1,
