@@ -1,7 +1,7 @@
 // Finds and calls the hosts of queues. Services reach only peers, so this also connects the host of
 // a node with its own clients and workers.
 
-import { type Lyre, onAbort, perNode, Scope, TimeoutError } from '../kit.ts'
+import { blameCaller, type Lyre, onAbort, perNode, Scope, TimeoutError } from '../kit.ts'
 import {
   callContext,
   defineService,
@@ -43,6 +43,12 @@ export interface HostLink {
   readonly uuid: string
   readonly name: string
   call(method: string, args: readonly unknown[], limits: CallLimits): Promise<unknown>
+}
+
+/** A JobError is the answer to a wrong call, or belongs to a problem that the host has raised. */
+function refuse(error: unknown): never {
+  if (error instanceof JobError) blameCaller(error)
+  throw error
 }
 
 export const directoryOf = perNode((lyre) => new Directory(lyre))
@@ -90,10 +96,9 @@ export class Directory {
   ): void {
     const handlers = Object.entries(endpoint).map(([name, handle]) => [
       name,
-      (...args: readonly unknown[]) => handle(callContext(), ...args),
+      (...args: readonly unknown[]) => handle(callContext(), ...args).catch(refuse),
     ])
     const onError = (error: unknown): void => {
-      if (error instanceof JobError) return
       const text = `a call of ${service} has failed: ${messageOf(error)}`
       scope.warn('handler-failed', text, { subject: service, severity: 'warning', error })
     }

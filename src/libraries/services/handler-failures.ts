@@ -3,7 +3,14 @@
 import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'
-import { Credentials, logFailure, noteHandlerFailure, type Scope, sanitize } from '../kit.ts'
+import {
+  Credentials,
+  isCallersError,
+  logFailure,
+  noteHandlerFailure,
+  type Scope,
+  sanitize,
+} from '../kit.ts'
 import { describeError } from './errors.ts'
 import type { ServedService } from './handlers.ts'
 
@@ -22,6 +29,7 @@ export class HandlerFailures {
   }
 
   report(error: unknown, { service, onError }: ServedService, method: string, peer: Peer): void {
+    if (isCallersError(error)) return
     const topic = `${service.name}.${method}`
     noteHandlerFailure({ error, handler: `${topic}()` })
     const reason = describeError(error, Credentials.of(this.#scope.lyre)).text.slice(
