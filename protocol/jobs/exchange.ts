@@ -15,10 +15,12 @@ const OUTCOME_TYPES = ['done', 'released', 'failed', 'interrupted', 'invalid', '
 /** How an attempt has ended. */
 export interface Outcome {
   readonly ticket: string
-  /** `released`: the worker gives the job back, because it stops. */
+  /** `released`: the worker gives the job back, because it stops or cannot do it now. */
   readonly type: 'done' | 'released' | JobFailure['code']
   readonly result?: string | undefined
   readonly message?: string | undefined
+  /** With `released`: none of the work was done. */
+  readonly isUntouched?: boolean | undefined
 }
 
 /** What a handler has last said about its work. */
@@ -41,6 +43,10 @@ export interface ExchangeRequest {
   readonly room: number
   /** Whether the host may hold back its answer until it has news. */
   readonly mayWait: boolean
+  /** Whether the worker lists a job with `attemptsMax: 1` in `held` before it starts it. */
+  readonly takesOffers?: boolean | undefined
+  /** The sessions that have used the worker's state folder before this one. */
+  readonly formerSessions?: readonly string[] | undefined
 }
 
 export interface Assignment {
@@ -80,11 +86,14 @@ const isRequest = hasFields({
       type: (type) => OUTCOME_TYPES.some((known) => known === type),
       result: isOptional(isPayload(PAYLOAD_LENGTH_MAX)),
       message: isOptional(isText(NOTE_LENGTH_MAX)),
+      isUntouched: isOptional(isBoolean),
     }),
   ),
   progress: isListOf(hasFields({ ticket: isWord, value: isPayload(NOTE_LENGTH_MAX) })),
   room: (room) => isCount(room) && (room as number) <= CONCURRENCY_MAX,
   mayWait: isBoolean,
+  takesOffers: isOptional(isBoolean),
+  formerSessions: isOptional(isListOf(isWord)),
 })
 
 const isAnswer = hasFields({

@@ -2,18 +2,20 @@
 
 import { Heap, type Heaped } from '../base/heap.ts'
 import { NEVER } from '../base/time.ts'
-import { isFinal, type StoredJob } from './jobs.ts'
+import { isFinal, runsAlone, type StoredJob } from './jobs.ts'
 import { bytesOfText } from './payload.ts'
+import { ReadyJobs } from './ready-jobs.ts'
+import { PLACE_BYTES, ResultIndex } from './result-index.ts'
 
 /** About the memory of a job without its texts. */
 const JOB_BYTES = 300
-/** Stands for the jobs that any worker may take. No node has this name. */
-export const ANY_WORKER = ''
 
 /** A job in memory. Only JobTable.change() may change its stored fields. */
 export interface Job extends StoredJob, Heaped {
   /** What the handler of the running attempt has last reported. It is not saved. */
   progress: string | undefined
+  /** The ticket with which this waiting job is offered to a worker. It is not saved. */
+  offer: string | undefined
 }
 
 export class JobTable {
@@ -21,11 +23,14 @@ export class JobTable {
   bytes = 0
   /** The failed jobs, in the order of their failures. */
   readonly failed = new Set<Job>()
+  /** The jobs that can start beside others. */
+  readonly ready = new ReadyJobs<Job>()
+  /** The jobs that can start on an idle worker. */
+  readonly readyAlone = new ReadyJobs<Job>()
+  readonly results = new ResultIndex<Job>()
   /** In the order of adding. */
   readonly #byId = new Map<string, Job>()
   readonly #byTicket = new Map<string, Job>()
-  /** The jobs that can start, by the name of their worker. No heap is empty. */
-  readonly #ready = new Map<string, Heap<Job>>()
   readonly #paused = new Heap<Job>((one, other) => one.at < other.at)
   readonly #final = new Heap<Job>((one, other) => one.at < other.at)
 
@@ -33,6 +38,7 @@ export class JobTable {
     return this.#byId.get(id)
   }
 
+  /** The job whose last attempt, or one of whose superseded attempts, has this ticket. */
   withTicket(ticket: string): Job | undefined {
     return this.#byTicket.get(ticket)
   }
@@ -43,20 +49,13 @@ export class JobTable {
 
   /** The names for which jobs could start now, perhaps including ANY_WORKER. */
   awaitedNames(): string[] {
-    return [...this.#ready.keys()]
-  }
-
-  /** The oldest job that a worker could start now. */
-  nextFor(worker: string): Job | undefined {
-    const common = this.#ready.get(ANY_WORKER)?.first
-    const own = this.#ready.get(worker)?.first
-    return own === undefined || (common !== undefined && common.order < own.order) ? common : own
+    return [...new Set([...this.ready.names(), ...this.readyAlone.names()])]
   }
 
   insert(stored: StoredJob): Job {
     // Listing the fields gives all jobs one shape, which takes a fraction of the memory.
     const { id, order, digest, to, attemptsMax, state, data, attempt, attemptsLeft } = stored
-    const { at, worker, lease, result, error } = stored
+    const { at, worker, lease, superseded, result, resultPlace, error } = stored
     const job: Job = {
       id,
       order,
@@ -70,9 +69,12 @@ export class JobTable {
       at,
       worker,
       lease,
+      superseded,
       result,
+      resultPlace,
       error,
       progress: undefined,
+      offer: undefined,
       place: -1,
     }
     this.#byId.set(id, job)
@@ -80,10 +82,12 @@ export class JobTable {
     return job
   }
 
-  change(job: Job, fields: Partial<StoredJob>): void {
+  /** It ends an offer of the job, unless it makes one. */
+  change(job: Job, fields: Partial<Job>): void {
     this.#unindex(job)
-    Object.assign(job, fields)
     job.progress = undefined
+    job.offer = undefined
+    Object.assign(job, fields)
     this.#index(job)
   }
 
@@ -104,32 +108,39 @@ export class JobTable {
 
   #index(job: Job): void {
     this.bytes += bytesOfJob(job)
-    if (job.lease !== undefined) this.#byTicket.set(job.lease.ticket, job)
+    for (const ticket of ticketsOf(job)) this.#byTicket.set(ticket, job)
     if (job.state === 'failed') this.failed.add(job)
-    this.#heapOf(job)?.push(job)
+    this.results.add(job)
+    this.#lineOf(job)?.push(job)
   }
 
   #unindex(job: Job): void {
     this.bytes -= bytesOfJob(job)
-    if (job.lease !== undefined) this.#byTicket.delete(job.lease.ticket)
+    for (const ticket of ticketsOf(job)) this.#byTicket.delete(ticket)
     this.failed.delete(job)
-    this.#heapOf(job)?.remove(job)
-    const name = job.to ?? ANY_WORKER
-    if (this.#ready.get(name)?.first === undefined) this.#ready.delete(name)
+    this.results.remove(job)
+    this.#lineOf(job)?.remove(job)
   }
 
-  #heapOf({ state, at, to = ANY_WORKER }: Job): Heap<Job> | undefined {
-    if (isFinal(state)) return this.#final
-    if (state !== 'waiting') return undefined
-    if (at > 0) return this.#paused
-    const heap = this.#ready.get(to) ?? new Heap<Job>((one, other) => one.order < other.order)
-    this.#ready.set(to, heap)
-    return heap
+  /** Where a job waits for its start, the end of its pause, or its expiry. */
+  #lineOf(job: Job): Heap<Job> | ReadyJobs<Job> | undefined {
+    if (isFinal(job.state)) return this.#final
+    if (job.state !== 'waiting' || job.offer !== undefined) return undefined
+    if (job.at > 0) return this.#paused
+    return runsAlone(job) ? this.readyAlone : this.ready
   }
 }
 
+/** The tickets of the attempts whose results would count, the oldest first. */
+export function ticketsOf({ lease, superseded = [] }: StoredJob): readonly string[] {
+  return lease === undefined ? superseded : [...superseded, lease.ticket]
+}
+
 /** About the memory of a job. */
-export function bytesOfJob(job: Pick<StoredJob, 'id' | 'data' | 'result' | 'error'>): number {
-  const payloadBytes = bytesOfText(job.data) + bytesOfText(job.result)
+export function bytesOfJob(
+  job: Pick<StoredJob, 'id' | 'data' | 'result' | 'resultPlace' | 'error'>,
+): number {
+  const resultBytes = job.resultPlace === undefined ? bytesOfText(job.result) : PLACE_BYTES
+  const payloadBytes = bytesOfText(job.data) + resultBytes
   return JOB_BYTES + bytesOfText(job.id) + bytesOfText(job.error?.message) + payloadBytes
 }

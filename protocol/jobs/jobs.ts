@@ -45,8 +45,20 @@ export interface StoredJob {
   worker?: string | undefined
   /** The last attempt, as long as its outcome would count. */
   lease?: Lease | undefined
+  /** The tickets of earlier attempts whose results would still count, the oldest first. */
+  superseded?: readonly string[] | undefined
+  /** While the job runs, it is the result of a superseded attempt. */
   result?: string | undefined
+  /** Set in place of `result` once that has moved to a file. */
+  resultPlace?: ResultPlace | undefined
   error?: JobFailure | undefined
+}
+
+/** The record of a result in a file. */
+export interface ResultPlace {
+  readonly file: string
+  readonly offset: number
+  readonly bytes: number
 }
 
 /** One attempt of a job. */
@@ -83,6 +95,11 @@ export function hasEnded(state: JobState): boolean {
   return state !== 'waiting' && state !== 'running'
 }
 
+/** Whether the present or next attempt of a job has its worker to itself (jobs.md 4.7). */
+export function runsAlone({ state, attemptsLeft, error }: StoredJob): boolean {
+  return error?.code === 'interrupted' && attemptsLeft === (state === 'running' ? 0 : 1)
+}
+
 /** How often a busy worker and its host hear from each other. */
 export function beatMsOf(lostAfterMs: number): number {
   return Math.max(250, lostAfterMs / 30)
@@ -107,4 +124,14 @@ export function silenceMsOf(lostAfterMs: number): number {
  */
 export function pauseMsOf(failureCount: number): number {
   return Math.min(2_000 * 10 ** (failureCount - 1), 300_000)
+}
+
+/** The usual duration of a queue's jobs after one more is done. An outlier fades (jobs.md 4.9). */
+export function usualMsAfter(usualMs: number | undefined, durationMs: number): number {
+  return Math.max(durationMs, Math.floor(0.99 * (usualMs ?? 0)))
+}
+
+/** The time that is much longer than the jobs of a queue take. */
+export function overdueMsOf(usualMs: number | undefined): number {
+  return usualMs === undefined ? 86_400_000 : Math.max(60_000, 10 * usualMs)
 }

@@ -12,6 +12,8 @@ export const PAYLOAD_LENGTH_MAX = 2 ** 20
 export const NOTE_LENGTH_MAX = 2 ** 12
 /** A message takes no further payload once it has this much, so that a slow link can carry it. */
 export const BATCH_LENGTH = 2 ** 17
+/** The text of `undefined`. */
+export const EMPTY_PAYLOAD = '{"~undefined":0}'
 const DIGEST_BYTES = 15
 
 /** SHA-256. */

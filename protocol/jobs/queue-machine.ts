@@ -10,18 +10,22 @@ import {
   type Outcome,
   WAIT_MS_MAX,
 } from './exchange.ts'
-import { ANY_WORKER, bytesOfJob, type Job, JobTable } from './job-table.ts'
+import { bytesOfJob, type Job, JobTable, ticketsOf } from './job-table.ts'
 import {
   beatMsOf,
   hasEnded,
-  type JobFailure,
   type Lease,
-  pauseMsOf,
+  overdueMsOf,
   type QueueSettings,
+  type ResultPlace,
   type StoredJob,
   silenceMsOf,
+  usualMsAfter,
 } from './jobs.ts'
-import { BATCH_LENGTH } from './payload.ts'
+import { changesOf, failureOf, supersededOf } from './outcomes.ts'
+import { BATCH_LENGTH, EMPTY_PAYLOAD } from './payload.ts'
+import { ANY_WORKER } from './ready-jobs.ts'
+import { type AttemptTimes, hungJobsOf, nextJobOf, type Session } from './sessions.ts'
 
 /** Results may exceed `bytesMax` by this much before jobs stop starting. */
 const RESULT_RESERVE_BYTES = 32 * 2 ** 20
@@ -47,16 +51,13 @@ export interface QueueSetup {
   readonly jobs: Iterable<StoredJob>
   /** Whether the journal has lost records. */
   readonly isDamaged: boolean
+  readonly usualMs?: number | undefined
 }
 
-/** One run of a worker. */
-interface Session {
-  readonly id: string
-  readonly worker: string
-  readonly running: Set<Job>
-  lostAfterMs: number
-  sequence: number
-  heardAt: number
+/** The node that has sent a request. */
+export interface Sender {
+  readonly uuid: string
+  readonly name: string
 }
 
 /** A request that has no answer yet. */
@@ -72,6 +73,10 @@ interface Poll<Call> {
 /** @typeParam Call stands for the call of a worker, and comes back with its answer. */
 export class QueueMachine<Call> {
   readonly jobs = new JobTable()
+  /** How long the jobs of this queue take. Undefined until one is done. */
+  usualMs: number | undefined
+  /** How many jobs this run of the host has assigned. */
+  assignedCount = 0
   readonly #id: string
   readonly #run: string
   readonly #settings: QueueSettings
@@ -80,9 +85,9 @@ export class QueueMachine<Call> {
   readonly #polls = new Map<Session, Poll<Call>>()
   readonly #effects = new Queue<QueueEffect<Call>>()
   #lastOrder = 0
-  #ticketCount = 0
 
-  constructor({ id, run, settings, jobs, isDamaged }: QueueSetup, now: number) {
+  constructor({ id, run, settings, jobs, isDamaged, usualMs }: QueueSetup, now: number) {
+    this.usualMs = usualMs
     this.#id = id
     this.#run = run
     this.#settings = settings
@@ -110,6 +115,15 @@ export class QueueMachine<Call> {
     return this.jobs.awaitedNames().filter((name) => !present.has(name))
   }
 
+  hungJobs(): Job[] {
+    return hungJobsOf(this.#sessions.values(), this.jobs, overdueMsOf(this.usualMs))
+  }
+
+  /** Whether the memory stays within `bytesMax` if it takes this many more bytes. */
+  hasRoomFor(bytes: number): boolean {
+    return this.jobs.bytes + bytes <= this.#settings.bytesMax
+  }
+
   /** Whether the queue has this job, another one with its id, or none. */
   compare({ id, digest, to }: Omit<NewJob, 'data'>): 'known' | 'conflict' | 'new' {
     const job = this.jobs.get(id)
@@ -120,9 +134,9 @@ export class QueueMachine<Call> {
   add(added: NewJob): 'added' | 'known' | 'conflict' | 'full' {
     const comparison = this.compare(added)
     if (comparison !== 'new') return comparison
-    const { attemptsMax, bytesMax } = this.#settings
-    if (this.jobs.bytes + bytesOfJob(added) > bytesMax) return 'full'
+    if (!this.hasRoomFor(bytesOfJob(added))) return 'full'
 
+    const { attemptsMax } = this.#settings
     const { id, digest, to, data } = added
     const job = this.jobs.insert({
       id,
@@ -142,7 +156,7 @@ export class QueueMachine<Call> {
 
   /** @returns whether the job is cancelled now. */
   cancel(job: Job, now: number): boolean {
-    if (!hasEnded(job.state)) this.#finish(job, { state: 'cancelled', at: now })
+    if (!hasEnded(job.state)) this.#finish(job, { state: 'cancelled', at: now, result: undefined })
     return job.state === 'cancelled'
   }
 
@@ -163,8 +177,13 @@ export class QueueMachine<Call> {
     return true
   }
 
+  /** The result of a done job is in a file now. The job may have expired meanwhile. */
+  handleMoved(job: Job, resultPlace: ResultPlace): void {
+    if (this.jobs.get(job.id) === job) this.#change(job, { result: undefined, resultPlace })
+  }
+
   /** The answer follows from a later handleTimeout(), unless the request is ignored. */
-  handleExchange(call: Call, request: ExchangeRequest, worker: string, now: number): void {
+  handleExchange(call: Call, request: ExchangeRequest, sender: Sender, now: number): void {
     const known = this.#sessions.get(request.session)
     const isRefused = known
       ? request.sequence <= known.sequence
@@ -176,21 +195,18 @@ export class QueueMachine<Call> {
       return
     }
 
-    const session = known ?? this.#openSession(request.session, worker, now)
+    const session = known ?? this.#openSession(request.session, sender.name, now)
     this.#answer(session, now)
+    session.node = sender.uuid
     session.sequence = request.sequence
     session.heardAt = now
 
     for (const outcome of request.outcomes) this.#settle(outcome, now)
-    for (const { ticket, value } of request.progress) this.#noteProgress(ticket, value)
+    for (const { ticket, value } of request.progress) this.#noteProgress(ticket, value, now)
+    for (const id of request.formerSessions ?? []) this.#replace(id, session, now)
+    session.isReplaced = false
     const held = new Set(request.held)
-    for (const job of session.running) {
-      const { ticket } = job.lease as Lease
-      if (held.has(ticket)) continue
-      // No handler has seen this attempt, so the next one gets its number.
-      this.#settle({ ticket, type: 'released' }, now)
-      this.#change(job, { attempt: job.attempt - 1 })
-    }
+    this.#compareHeld(session, held, now)
 
     const beatMs = held.size > 0 ? beatMsOf(this.#settings.lostAfterMs) : WAIT_MS_MAX
     const dueAt = request.mayWait ? now + Math.min(beatMs, WAIT_MS_MAX) : now
@@ -214,17 +230,27 @@ export class QueueMachine<Call> {
     for (const session of [...this.#polls.keys()]) this.#answer(session, now)
   }
 
+  /** Call it before handleTimeout(), so that no job goes to a worker that cannot get it. */
+  handleConnections(isConnected: (node: string) => boolean, now: number): void {
+    for (const session of this.#sessions.values()) {
+      if (session.node !== undefined && isConnected(session.node)) continue
+      this.#answer(session, now)
+      this.#endOffers(session)
+      if (session.isReplaced) this.#lose(session, now)
+    }
+  }
+
   /** Also call it after other inputs. Several of them then share one round of assignments. */
   handleTimeout(now: number): void {
     for (const session of this.#sessions.values()) {
-      if (now >= this.#lostAt(session)) this.#lose(session)
+      if (now >= this.#lostAt(session)) this.#lose(session, now)
     }
     this.jobs.handleTimeout(now, this.#settings.keepMs)
 
     // Each worker gets one job in each round, so that a burst is spread over all of them.
     let takers = [...this.#polls]
     while (takers.length > 0)
-      takers = takers.filter(([session, poll]) => this.#assign(session, poll))
+      takers = takers.filter(([session, poll]) => this.#assign(session, poll, now))
 
     for (const [session, { request, dueAt, assignments }] of this.#polls) {
       const isDue = now >= dueAt || assignments.length > 0
@@ -249,12 +275,21 @@ export class QueueMachine<Call> {
     const { session: id, lostAfterMs } = job.lease as Lease
     const session = this.#sessions.get(id) ?? this.#openSession(id, job.worker as string, now)
     session.lostAfterMs = Math.max(session.lostAfterMs, lostAfterMs)
-    session.running.add(job)
+    session.running.set(job, { isResumed: true, startedAt: now, movedAt: now })
   }
 
   #openSession(id: string, worker: string, now: number): Session {
-    const { lostAfterMs } = this.#settings
-    const session = { id, worker, running: new Set<Job>(), lostAfterMs, sequence: 0, heardAt: now }
+    const session: Session = {
+      id,
+      worker,
+      node: undefined,
+      running: new Map(),
+      offers: new Map(),
+      lostAfterMs: this.#settings.lostAfterMs,
+      sequence: 0,
+      heardAt: now,
+      isReplaced: false,
+    }
     this.#sessions.set(id, session)
     return session
   }
@@ -264,34 +299,76 @@ export class QueueMachine<Call> {
     return this.#polls.has(session) ? NEVER : session.heardAt + silenceMsOf(session.lostAfterMs)
   }
 
-  #lose(session: Session): void {
+  #lose(session: Session, now: number): void {
     const message = `the worker ${session.worker} was lost while it had the job`
-    for (const job of session.running) this.#fail(job, { code: 'interrupted', message }, 0)
+    for (const job of session.running.keys()) {
+      this.#endAttempt(job, failureOf(job, { code: 'interrupted', message }, 0), now)
+    }
+    this.#answer(session, now)
+    this.#endOffers(session)
     this.#sessions.delete(session.id)
   }
 
+  /** A copy of a running worker's state folder names a session that lives (jobs.md 4.8). */
+  #replace(formerId: string, session: Session, now: number): void {
+    const former = this.#sessions.get(formerId)
+    if (former === undefined || former === session) return
+    if (former.node === session.node) this.#lose(former, now)
+    else former.isReplaced = true
+  }
+
+  /** Takes back the jobs that a worker lacks, and begins the attempts of the offers that it has. */
+  #compareHeld(session: Session, held: ReadonlySet<string>, now: number): void {
+    for (const job of session.running.keys()) {
+      const { ticket } = job.lease as Lease
+      if (!held.has(ticket)) this.#settle({ ticket, type: 'released', isUntouched: true }, now)
+    }
+    for (const [ticket, job] of session.offers) {
+      if (job.offer === ticket && held.has(ticket)) this.#beginAttempt(job, ticket, session, now)
+    }
+    this.#endOffers(session)
+  }
+
+  #endOffers({ offers }: Session): void {
+    if (offers.size === 0) return
+    for (const [ticket, job] of offers) {
+      if (job.offer === ticket) this.jobs.change(job, { offer: undefined })
+    }
+    offers.clear()
+  }
+
   /** @returns whether the worker has got a job. */
-  #assign(session: Session, poll: Poll<Call>): boolean {
-    const hasRoom =
-      poll.assignments.length < poll.request.room && poll.assignedLength < BATCH_LENGTH
-    const job = hasRoom && !this.isOverfull ? this.jobs.nextFor(session.worker) : undefined
+  #assign(session: Session, poll: Poll<Call>, now: number): boolean {
+    const { request, assignments } = poll
+    const hasRoom = assignments.length < request.room && poll.assignedLength < BATCH_LENGTH
+    if (!hasRoom || this.isOverfull) return false
+    const overdueAt = now - overdueMsOf(this.usualMs)
+    const job = nextJobOf(session, this.#sessions.values(), this.jobs, overdueAt)
     if (job === undefined) return false
 
-    const ticket = `${this.#run}.${++this.#ticketCount}`
+    const ticket = `${this.#run}.${++this.assignedCount}`
+    const data = job.data as string
+    const isOnce = job.attemptsMax === 1
+    assignments.push({ ticket, id: job.id, attempt: job.attempt + 1, data, isOnce })
+    poll.assignedLength += data.length
+
+    if (isOnce && request.takesOffers) {
+      this.jobs.change(job, { offer: ticket })
+      session.offers.set(ticket, job)
+    } else this.#beginAttempt(job, ticket, session, now)
+    return true
+  }
+
+  #beginAttempt(job: Job, ticket: string, session: Session, now: number): void {
     this.#change(job, {
       state: 'running',
       attempt: job.attempt + 1,
       attemptsLeft: job.attemptsLeft - 1,
       worker: session.worker,
       lease: { ticket, session: session.id, lostAfterMs: this.#settings.lostAfterMs },
+      superseded: supersededOf(job),
     })
-    session.running.add(job)
-
-    const data = job.data as string
-    const isOnce = job.attemptsMax === 1
-    poll.assignments.push({ ticket, id: job.id, attempt: job.attempt, data, isOnce })
-    poll.assignedLength += data.length
-    return true
+    session.running.set(job, { isResumed: false, startedAt: now, movedAt: now })
   }
 
   #answer(session: Session, now: number): void {
@@ -313,52 +390,66 @@ export class QueueMachine<Call> {
 
   #isRevoked(ticket: string): boolean {
     const job = this.jobs.withTicket(ticket)
-    return job?.state !== 'running' && !(job?.state === 'failed' && job.attemptsMax === 1)
+    if (job?.lease?.ticket !== ticket) return true
+    return job.state !== 'running' && !(job.state === 'failed' && job.attemptsMax === 1)
   }
 
-  #noteProgress(ticket: string, value: string): void {
+  /** Undefined unless the job runs. */
+  #timesOf(job: Job): AttemptTimes | undefined {
+    return job.lease && this.#sessions.get(job.lease.session)?.running.get(job)
+  }
+
+  #noteProgress(ticket: string, value: string, now: number): void {
     const job = this.jobs.withTicket(ticket)
-    if (job?.state !== 'running' || job.progress === value) return
+    const times = job?.lease?.ticket === ticket ? this.#timesOf(job) : undefined
+    if (job === undefined || times === undefined || job.progress === value) return
     job.progress = value
+    times.movedAt = now
     this.#effects.push({ type: 'progress', job })
   }
 
-  #settle({ ticket, type, result, message = '' }: Outcome, now: number): void {
-    const job = this.jobs.withTicket(ticket)
+  #settle(outcome: Outcome, now: number): void {
+    const job = this.jobs.withTicket(outcome.ticket)
     if (job === undefined) return
-    this.#change(job, { lease: undefined })
-
-    switch (type) {
-      case 'done':
-        this.#finish(job, { state: 'done', at: now, result, error: undefined })
-        break
-      case 'released': {
-        const attemptsLeft = Math.min(job.attemptsLeft + 1, job.attemptsMax)
-        this.#change(job, { state: 'waiting', at: 0, attemptsLeft })
-        break
-      }
-      case 'result':
-        this.#change(job, { state: 'failed', result, error: { code: type, message } })
-        break
-      case 'interrupted':
-        this.#fail(job, { code: type, message }, 0)
-        break
-      default:
-        this.#fail(
-          job,
-          { code: type, message },
-          now + pauseMsOf(job.attemptsMax - job.attemptsLeft),
-        )
+    if (job.lease?.ticket !== outcome.ticket) this.#settleSuperseded(job, outcome, now)
+    else if (outcome.type !== 'done') {
+      this.#endAttempt(job, { ...changesOf(job, outcome, now), lease: undefined }, now)
+    } else {
+      const times = this.#timesOf(job)
+      if (times?.isResumed === false)
+        this.usualMs = usualMsAfter(this.usualMs, now - times.startedAt)
+      this.#finishWith(job, outcome.result, now)
     }
   }
 
-  /** @param retryAt 0 for no pause. */
-  #fail(job: Job, error: JobFailure, retryAt: number): void {
-    this.#change(job, { state: job.attemptsLeft > 0 ? 'waiting' : 'failed', at: retryAt, error })
+  /** Only finished work counts, and it takes no job from a worker (jobs.md 4.6). */
+  #settleSuperseded(job: Job, outcome: Outcome, now: number): void {
+    const { ticket, type, result = EMPTY_PAYLOAD } = outcome
+    const isRunning = job.state === 'running'
+    if (type === 'done' && isRunning) {
+      const tickets = job.superseded as readonly string[]
+      const superseded = tickets.slice(tickets.indexOf(ticket) + 1)
+      this.jobs.change(job, { result, superseded, progress: job.progress })
+      this.#effects.push({ type: 'save', job, isNew: false })
+    } else if (type === 'done') this.#finishWith(job, result, now)
+    else if (type === 'result' && !isRunning) {
+      const superseded = ticketsOf(job).filter((other) => other !== ticket)
+      this.#change(job, { ...changesOf(job, outcome, now), lease: undefined, superseded })
+    }
+  }
+
+  /** The last attempt has no valid result, so that of an earlier one counts if there is one. */
+  #endAttempt(job: Job, fields: Partial<StoredJob>, now: number): void {
+    if (job.state === 'running' && job.result !== undefined) this.#finishWith(job, job.result, now)
+    else this.#change(job, fields)
+  }
+
+  #finishWith(job: Job, result: string | undefined, now: number): void {
+    this.#finish(job, { state: 'done', at: now, result, error: undefined })
   }
 
   #finish(job: Job, fields: Partial<StoredJob>): void {
-    this.#change(job, { ...fields, data: undefined, lease: undefined })
+    this.#change(job, { ...fields, data: undefined, lease: undefined, superseded: undefined })
   }
 
   /** Each change takes a job from the worker that has it. */

@@ -28,6 +28,7 @@ export { copyOptions } from '../base/copy-options.ts'
 export { Credentials } from '../base/credentials.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/disk-helpers.ts'
 export { reserveOf } from '../base/disk-reserve.ts'
+export { formatCompactAge } from '../base/durations.ts'
 export { noteHandlerFailure } from '../base/failure-observer.ts'
 export { jsonSchemaOf } from '../base/json-schema.ts'
 export { similarNames } from '../base/nearest-name.ts'
@@ -64,7 +65,7 @@ export {
   warnOfUnservedMethods,
 } from '../base/unknown-options.ts'
 export { Waiters, type WaitLimits } from '../base/waiters.ts'
-export { listNames, sanitize } from '../base/wording.ts'
+export { listNames, pluralize, sanitize } from '../base/wording.ts'
 export {
   type Attempt,
   beginAttempt,
@@ -167,6 +168,7 @@ export type { LoopOwner } from '../node/loops/work-context.ts'
 export {
   describerOf,
   heldEventsOf,
+  isConnected,
   peerChannelsOf,
   settingsOf,
   settleWaits,

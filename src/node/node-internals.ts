@@ -88,6 +88,12 @@ export function describerOf(lyre: object): Describer | undefined {
   return INTERNALS.get(lyre)?.openDescriber()
 }
 
+/** Whether a peer answers and has a connection. A killed one stays listed for seconds without. */
+export function isConnected(lyre: object, uuid: string): boolean {
+  const { harmony } = INTERNALS.require(lyre).core
+  return harmony.peer(uuid)?.state === 'entered' && harmony.reachability(uuid) === 'connected'
+}
+
 /** The names of the channels that some peer has open. The node hides their groups from programs. */
 export function peerChannelsOf(lyre: object): string[] {
   const groups = INTERNALS.get(lyre)?.core.harmony.peerGroups() ?? []

@@ -6,6 +6,7 @@ import { WAIT_MS_MAX } from '../../../protocol/jobs/exchange.ts'
 import { bytesOfJob, type Job } from '../../../protocol/jobs/job-table.ts'
 import { JOB_STATES } from '../../../protocol/jobs/jobs.ts'
 import { BATCH_LENGTH, digestOf, type Hash } from '../../../protocol/jobs/payload.ts'
+import type { NewJob } from '../../../protocol/jobs/queue-machine.ts'
 import {
   checkInteger,
   isPromise,
@@ -21,6 +22,7 @@ import { JobError, unknownJob } from './errors.ts'
 import type { Host } from './host.ts'
 import {
   END_MARK,
+  hasNews,
   type Interest,
   infoOf,
   type JobNews,
@@ -34,6 +36,8 @@ import type { JobInfo, JobStatus } from './types.ts'
 const ID_BYTES = 16
 /** The most jobs that one call of `changes` may name. */
 export const INTERESTS_MAX = 4_096
+
+type Admission = ReturnType<Host['machine']['add']>
 
 type Options = { readonly [Name in 'id' | 'to' | 'state' | 'after']?: unknown }
 
@@ -52,8 +56,8 @@ export class ClientService {
   readonly #queue: QueueDefinition
   readonly #host: Host
   readonly #hash: Hash
-  /** Keeps jobs in their order while an asynchronous validator runs. */
-  readonly #validations = new SerialQueue()
+  /** Keeps jobs in their order while an asynchronous validator runs, or results move to files. */
+  readonly #admissions = new SerialQueue()
 
   constructor(lyre: Lyre, queue: QueueDefinition, host: Host, hash: Hash) {
     this.#lyre = lyre
@@ -106,16 +110,15 @@ export class ClientService {
 
     // A repeated job needs no validation, so a newer schema cannot refuse it.
     const isNew = machine.compare(identity) === 'new'
-    let data = isNew && this.#queue.job ? toValidPayload(this.#queue, 'job', value) : given
-    if (isPromise(data) || !this.#validations.isIdle) data = await inTurn(this.#validations, data)
-
-    this.#host.checkOpen()
-    const refusal = problems.duplicate ?? journal.failure
-    if (refusal !== undefined && machine.compare(identity) === 'new') throw refusal
-    const outcome = machine.add({ ...identity, data })
+    const data = isNew && this.#queue.job ? toValidPayload(this.#queue, 'job', value) : given
+    const mustWait = isPromise(data) || !this.#admissions.isIdle
+    let outcome = mustWait ? undefined : this.#admit({ ...identity, data })
+    if (outcome === undefined || outcome === 'full') {
+      const admit = (valid: string): Promise<Admission> =>
+        this.#admitSoon({ ...identity, data: valid })
+      outcome = await inTurn(this.#admissions, data, admit)
+    }
     if (outcome === 'full') throw problems.handleFull()
-    if (outcome === 'added') problems.handleRoom()
-    this.#host.handleChange()
 
     await journal.saved(machine.jobs.get(id))
     if (outcome !== 'conflict') return id
@@ -123,12 +126,34 @@ export class ClientService {
     throw new JobError('conflict', text, id)
   }
 
-  async #get(id: string): Promise<JobInfo | undefined> {
-    const job = this.#host.machine.jobs.get(id)
-    return job && (await this.#whenSaved([job], infoOf(job)))
+  #admit(job: NewJob): Admission {
+    const { machine, journal, problems } = this.#host
+    this.#host.checkOpen()
+    const refusal = problems.duplicate ?? journal.failure
+    if (refusal !== undefined && machine.compare(job) === 'new') throw refusal
+
+    const outcome = machine.add(job)
+    if (outcome === 'added') problems.handleRoom()
+    this.#host.handleChange()
+    return outcome
   }
 
-  #list(options: Options): Promise<JobPage> {
+  /** Moves results to files if the job needs their room. */
+  async #admitSoon(job: NewJob): Promise<Admission> {
+    let outcome = this.#admit(job)
+    while (outcome === 'full' && (await this.#host.archive.makeRoom(bytesOfJob(job)))) {
+      outcome = this.#admit(job)
+    }
+    this.#host.checkOpen()
+    return outcome
+  }
+
+  async #get(id: string): Promise<JobInfo | undefined> {
+    const job = this.#host.machine.jobs.get(id)
+    return job && (await this.#show(job, infoOf))
+  }
+
+  async #list(options: Options): Promise<JobPage> {
     refuseUnknownOptions<object>('list()', options, { state: true, after: true })
     const { state } = options
     checkState(state)
@@ -136,15 +161,18 @@ export class ClientService {
 
     const jobs: Job[] = []
     let bytes = 0
+    let next: number | undefined
     for (const job of this.#host.machine.jobs.all()) {
       if (job.order <= after || job.state !== (state ?? job.state)) continue
       if (bytes >= 4 * BATCH_LENGTH) {
-        return this.#whenSaved(jobs, { jobs: jobs.map(infoOf), next: job.order - 1 })
+        next = job.order - 1
+        break
       }
       jobs.push(job)
-      bytes += bytesOfJob(job)
+      bytes += shownBytesOf(job)
     }
-    return this.#whenSaved(jobs, { jobs: jobs.map(infoOf) })
+    const infos = await Promise.all(jobs.map((job) => this.#show(job, infoOf)))
+    return { jobs: infos, ...(next !== undefined && { next }) }
   }
 
   /** For callers without the library. They call again after the error `pending`. */
@@ -161,30 +189,40 @@ export class ClientService {
   async #changes(interests: readonly Interest[], mayWait: boolean): Promise<JobNews[]> {
     const { clock } = this.#lyre
     const endAt = clock.now() + WAIT_MS_MAX
+    const { machine } = this.#host
+    const { assignedCount } = machine
     const ids = interests.map(([id]) => id)
     for (;;) {
-      const { news, jobs } = this.#collect(interests)
-      if (news.length > 0 || !mayWait) return await this.#whenSaved(jobs, news)
+      const news = this.#collect(interests)
+      if (news.length > 0 || !mayWait) return await Promise.all(news)
       this.#host.checkOpen()
-      if (!(await this.#host.nextChange(ids, Math.max(0, endAt - clock.now())))) return []
+      if (!(await this.#host.nextChange(ids, Math.max(0, endAt - clock.now())))) break
     }
+    if (machine.assignedCount === assignedCount) this.#refuseHopelessWait(interests)
+    return []
   }
 
-  #collect(interests: readonly Interest[]): { news: JobNews[]; jobs: Job[] } {
-    const news: JobNews[] = []
-    const jobs: Job[] = []
+  /** @throws JobError if a call waits only for the ends of jobs that a full queue cannot start. */
+  #refuseHopelessWait(interests: readonly Interest[]): void {
+    const { machine, problems } = this.#host
+    const awaitsStart = ([id, mark]: Interest): boolean =>
+      mark === END_MARK && machine.jobs.get(id)?.state === 'waiting'
+    if (!problems.isBlocked || !interests.every(awaitsStart)) return
+    throw new JobError('full', `the job keeps waiting, because ${problems.handleFull().message}`)
+  }
+
+  #collect(interests: readonly Interest[]): Promise<JobNews>[] {
+    const news: Promise<JobNews>[] = []
     let bytes = 0
     for (const [index, [id, mark]] of interests.entries()) {
       const job = this.#host.machine.jobs.get(id)
-      const found = job === undefined ? { index } : newsOf(job, index, mark)
-      if (found === undefined) continue
-      news.push(found)
-      if (job === undefined) continue
-      jobs.push(job)
-      bytes += bytesOfJob(job)
+      if (job === undefined) news.push(Promise.resolve({ index }))
+      if (job === undefined || !hasNews(job, mark)) continue
+      news.push(this.#show(job, (shown) => newsOf(shown, index, mark)))
+      bytes += shownBytesOf(job)
       if (bytes >= BATCH_LENGTH) break
     }
-    return { news, jobs }
+    return news
   }
 
   async #change(
@@ -200,30 +238,39 @@ export class ClientService {
 
     const isDone = change(job, this.#host.now())
     this.#host.handleChange()
-    const status = await this.#whenSaved([job], statusOf(job))
+    const status = statusOf(job)
+    await this.#host.journal.saved(job)
     if (isDone) return status
     const text = `the job ${id} of the queue ${name} cannot be ${verb}, because it is ${status.state}`
     throw new JobError('state', text, id)
   }
 
-  async #whenSaved<View>(jobs: readonly Job[], view: View): Promise<View> {
-    await Promise.all(jobs.map((job) => this.#host.journal.saved(job)))
+  /** Resolves with the view of a job as it is now, when that is on the disk. */
+  async #show<View>(job: Job, viewOf: (job: Job) => View): Promise<View> {
+    const { archive, journal } = this.#host
+    const view = viewOf(job.resultPlace === undefined ? job : await archive.withResult(job))
+    await journal.saved(job)
     return view
   }
 }
 
-/** Settles as `value` does, but only after the values that were passed before it. */
-export function inTurn<Value>(
+/** Waits for `value` and for all earlier calls, and then passes the value to `use`. */
+export function inTurn<Value, Result>(
   turns: SerialQueue,
   value: Value | PromiseLike<Value>,
-): Promise<Value> {
+  use: (value: Value) => Result | Promise<Result>,
+): Promise<Result> {
   const settled = Promise.resolve(value)
   // It may reject before its turn, which must not count as unhandled.
   settled.catch(() => {})
-  return turns.take(() => settled)
+  return turns.take(() => settled.then(use))
 }
 
-/** `lyre call` sends an id such as 17 as a number. */
+function shownBytesOf(job: Job): number {
+  return bytesOfJob(job) + (job.resultPlace?.bytes ?? 0)
+}
+
+/** Programs without the library may send an id such as 17 as a number. */
 function checkId(id: unknown): string {
   return checkWord('id', Number.isSafeInteger(id) ? String(id) : id)
 }

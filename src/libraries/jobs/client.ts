@@ -1,7 +1,6 @@
 // The client of a queue.
 
 import { hasEnded } from '../../../protocol/jobs/jobs.ts'
-import { decodePayload } from '../../../protocol/jobs/payload.ts'
 import {
   checkNode,
   checkNumber,
@@ -10,21 +9,16 @@ import {
   type Lyre,
   nameOfNode,
   noteWork,
+  onAbort,
   perNode,
   refuseUnknownOptions,
-  SerialQueue,
 } from '../kit.ts'
-import { checkState, inTurn, randomJobId } from './client-service.ts'
-import {
-  checkQueue,
-  checkWord,
-  type QueueDefinition,
-  toValidPayload,
-  validate,
-} from './definition.ts'
+import { checkState, randomJobId } from './client-service.ts'
+import { checkQueue, checkWord, type QueueDefinition, validate } from './definition.ts'
 import type { CallLimits } from './directory.ts'
 import { JobError, messageOf, unknownJob } from './errors.ts'
 import { atAnyHost, type CallHost, HostCaller } from './host-caller.ts'
+import { JobSender } from './job-sender.ts'
 import { END_MARK, type JobPage, resultOf } from './job-views.ts'
 import { JobWatcher } from './job-watcher.ts'
 import type {
@@ -35,6 +29,7 @@ import type {
   QueueCallOptions,
   QueueClient,
 } from './types.ts'
+import { ValidationLine } from './validation-line.ts'
 
 const TIMEOUT_MS = 30_000
 const NO_LIMIT = Number.POSITIVE_INFINITY
@@ -43,9 +38,9 @@ const CALL_OPTIONS = { timeoutMs: true, signal: true } as const
 /** What all clients of one queue on a node share. */
 interface Connection {
   readonly caller: HostCaller
+  readonly sender: JobSender
   readonly watcher: JobWatcher
-  /** Keeps jobs in their order while an asynchronous validator runs. */
-  readonly validations: SerialQueue
+  readonly validations: ValidationLine
 }
 
 const connectionsOf = perNode(() => new Map<string, Connection>())
@@ -100,19 +95,15 @@ class Client {
       ...(to !== undefined && { to: checkWord('to', nameOfNode(this.#lyre, to)) }),
     }
 
-    const { caller, validations } = this.#connection
-    let text = toValidPayload(this.#queue, 'job', job)
-    if (isPromise(text) || !validations.isIdle) text = await inTurn(validations, text)
-    // This is a copy, because the program may change the job while the host is away.
-    const data = decodePayload(text)
-    await caller.persist(limits, id, (hosts) =>
-      atAnyHost(hosts, 'duplicate', (call) => call('add', data, target)),
-    )
-    return id
+    const { sender, validations } = this.#connection
+    const text = validations.validate(this.#queue, job)
+    // Without `await`, a waiting job keeps neither this frame nor the program's copy of its data.
+    return sender.add(target, isPromise(text) ? await text : text, limits)
   }
 
   async result(id: string, options: QueueCallOptions): Promise<unknown> {
-    const limits = checkCall('result()', id, options, NO_LIMIT)
+    const given = checkCall('result()', id, options, NO_LIMIT)
+    const limits = await this.#afterAdd(id, given)
     const { status, result } = await this.#connection.watcher.next([id, END_MARK], limits)
     const stored = resultOf(this.#queue.name, status, result)
     try {
@@ -123,7 +114,8 @@ class Client {
   }
 
   async *watch(id: string, options: QueueCallOptions): AsyncIterable<JobStatus> {
-    const { timeoutMs, signal } = checkCall('watch()', id, options, NO_LIMIT)
+    const given = checkCall('watch()', id, options, NO_LIMIT)
+    const { timeoutMs, signal } = await this.#afterAdd(id, given)
     const { clock } = this.#lyre
     const endAt = clock.now() + timeoutMs
     let known = ''
@@ -138,7 +130,7 @@ class Client {
 
   async get(id: string, options: QueueCallOptions): Promise<JobInfo | undefined> {
     const limits = checkCall('get()', id, options, TIMEOUT_MS)
-    return await this.#connection.caller.persist(limits, id, async (hosts) => {
+    return await this.#callAbout(id, limits, async (hosts) => {
       const found = await Promise.all(hosts.map((call) => call('get', id)))
       return found.find(Boolean) as JobInfo | undefined
     })
@@ -179,15 +171,54 @@ class Client {
     ...rest: readonly unknown[]
   ): Promise<void> {
     const limits = checkCall(`${method}()`, id, options, TIMEOUT_MS)
-    await this.#connection.caller.persist(limits, id, (hosts) =>
+    await this.#callAbout(id, limits, (hosts) =>
       atAnyHost(hosts, 'unknown', (call) => call(method, id, ...rest)),
     )
+  }
+
+  /** Unless it has to wait, it sends the call in this turn, so that calls keep their order. */
+  async #callAbout<Result>(
+    id: string,
+    given: CallLimits,
+    act: (hosts: readonly CallHost[]) => Promise<Result>,
+  ): Promise<Result> {
+    const limits = this.#afterAdd(id, given)
+    return await this.#connection.caller.persist(isPromise(limits) ? await limits : limits, id, act)
+  }
+
+  /**
+   * Waits for an add() of this id that has not had its turn, because the host would not know the
+   * job.
+   * @returns the limits for the rest of the call.
+   */
+  #afterAdd(id: string, limits: CallLimits): CallLimits | Promise<CallLimits> {
+    const adding = this.#connection.sender.delayedAdd(id)
+    const { timeoutMs, signal } = limits
+    if (adding === undefined || signal?.aborted) return limits
+
+    const { clock } = this.#lyre
+    const endAt = clock.now() + timeoutMs
+    return new Promise((resolve) => {
+      const end = (): void => {
+        unlisten()
+        cancel?.()
+        resolve({ timeoutMs: Math.max(0, endAt - clock.now()), signal })
+      }
+      const unlisten = onAbort(signal, end)
+      const cancel = timeoutMs === NO_LIMIT ? undefined : clock.schedule(timeoutMs, end)
+      adding.then(end, end)
+    })
   }
 }
 
 function connect(lyre: Lyre, queue: string): Connection {
   const caller = new HostCaller(lyre, queue)
-  return { caller, watcher: new JobWatcher(lyre, queue, caller), validations: new SerialQueue() }
+  return {
+    caller,
+    sender: new JobSender(lyre, queue, caller),
+    watcher: new JobWatcher(lyre, queue, caller),
+    validations: new ValidationLine(),
+  }
 }
 
 function checkCall(call: string, id: string, options: QueueCallOptions, ms: number): CallLimits {

@@ -70,10 +70,11 @@ export class HostCaller {
       if (stopCount !== this.#directory.stopCount) throw stoppedBefore(this.#queue, id)
     } while (leftMs() > 0)
     signal?.throwIfAborted()
-    throw this.#lateError(failure, timeoutMs, id)
+    throw this.lateError(failure, timeoutMs, id)
   }
 
-  #lateError(failure: unknown, timeoutMs: number, id: string | undefined): JobError {
+  /** @param failure why the last call has failed, or undefined if no host was found. */
+  lateError(failure: unknown, timeoutMs: number, id: string | undefined): JobError {
     const what = `the queue ${this.#queue}`
     if (this.#lyre.state === 'stopped') {
       return new JobError('stop', `this node cannot reach ${what}: call start() first`, id)

@@ -1,44 +1,64 @@
 // The problems of a queue that its host reports.
 
-import { ANY_WORKER } from '../../../protocol/jobs/job-table.ts'
-import type { QueueSettings } from '../../../protocol/jobs/jobs.ts'
+import { overdueMsOf, type QueueSettings } from '../../../protocol/jobs/jobs.ts'
 import type { QueueMachine } from '../../../protocol/jobs/queue-machine.ts'
-import { formatSize, listNames, type Scope, sanitize } from '../kit.ts'
+import { ANY_WORKER } from '../../../protocol/jobs/ready-jobs.ts'
+import { formatCompactAge, formatSize, listNames, type Scope, sanitize } from '../kit.ts'
 import { workerServiceOf } from './definition.ts'
 import { directoryOf } from './directory.ts'
 import { JobError } from './errors.ts'
+import type { ResultArchive } from './result-archive.ts'
 
 const SHOWN_LENGTH_MAX = 200
 const REVIEW_MS = 500
 
-type Reviewed = Pick<QueueMachine<never>, 'jobs' | 'isOverfull' | 'missingWorkers'>
+/** What the problems are about. */
+interface Reviewed {
+  readonly name: string
+  readonly settings: QueueSettings
+  readonly machine: Pick<
+    QueueMachine<never>,
+    'jobs' | 'usualMs' | 'isOverfull' | 'missingWorkers' | 'hungJobs'
+  >
+  readonly archive: Pick<ResultArchive, 'failure' | 'canMove'>
+}
 
 export class HostProblems {
   /** Why new jobs are refused, while another node hosts the same queue. */
   duplicate: JobError | undefined
   readonly #scope: Scope
   readonly #name: string
-  readonly #machine: Reviewed
+  readonly #machine: Reviewed['machine']
+  readonly #archive: Reviewed['archive']
   readonly #settings: QueueSettings
   /** The size of the queue when it refused a job, as long as it has not shrunk or taken one. */
   #fullAtBytes: number | undefined
-  #failedText: string | undefined
+  /** The texts of the problems about jobs, so that only a change gives a new warning. */
+  readonly #texts = new Map<string, string | undefined>()
   #reviewAt = 0
 
-  constructor(scope: Scope, name: string, machine: Reviewed, settings: QueueSettings) {
+  constructor(scope: Scope, { name, settings, machine, archive }: Reviewed) {
     this.#scope = scope
     this.#name = name
     this.#machine = machine
+    this.#archive = archive
     this.#settings = settings
     scope.own(directoryOf(scope.lyre).watch(() => this.#reviewHosts()))
   }
 
+  /** Whether no job can start until old results expire or the disk has room. */
+  get isBlocked(): boolean {
+    return this.#machine.isOverfull && !this.#archive.canMove
+  }
+
   /** @returns the error for the client. */
   handleFull(): JobError {
-    const { jobs, isOverfull } = this.#machine
-    this.#fullAtBytes = jobs.bytes
-    const effect = isOverfull ? 'neither takes nor starts jobs' : 'refuses new jobs'
-    const text = `the queue ${this.#name} has reached its ${formatSize(this.#settings.bytesMax)}, and ${effect}: let workers catch up, or lower keepMs or raise bytesMax of hostQueue()`
+    const { failure } = this.#archive
+    this.#fullAtBytes = this.#machine.jobs.bytes
+    const effect = this.isBlocked ? 'neither takes nor starts jobs' : 'refuses new jobs'
+    const files =
+      failure === undefined ? '' : `. No more results can go to files, because ${failure}`
+    const text = `the queue ${this.#name} has reached its ${formatSize(this.#settings.bytesMax)}, and ${effect}${files}: let workers catch up, or lower keepMs or raise bytesMax of hostQueue()`
     this.#scope.raise('queue-full', text, { subject: this.#name })
     return new JobError('full', text)
   }
@@ -55,9 +75,9 @@ export class HostProblems {
     if (now < this.#reviewAt) return
     this.#reviewAt = now + REVIEW_MS
 
-    const { jobs, isOverfull } = this.#machine
-    if (isOverfull) this.handleFull()
-    else if (jobs.bytes < (this.#fullAtBytes ?? 0)) this.handleRoom()
+    if (this.isBlocked) this.handleFull()
+    else if (this.#machine.jobs.bytes < (this.#fullAtBytes ?? 0)) this.handleRoom()
+    this.#reviewHungJobs()
     this.#reviewWorkers()
   }
 
@@ -67,10 +87,23 @@ export class HostProblems {
     const count = failed.size === 1 ? 'a failed job' : `${failed.size} failed jobs`
     const example = first && sanitize(`${first.id}: ${first.error?.message}`, SHOWN_LENGTH_MAX)
     const text = example && `the queue ${this.#name} has ${count} to retry or discard (${example})`
-    if (text === this.#failedText) return
-    this.#failedText = text
-    if (text === undefined) this.#scope.clear('job-failed')
-    else this.#scope.raise('job-failed', text, { subject: this.#name })
+    this.#report('job-failed', text)
+  }
+
+  #reviewHungJobs(): void {
+    const hung = this.#machine.hungJobs().map(({ id, worker }) => `${id} on ${worker}`)
+    const time = formatCompactAge(overdueMsOf(this.#machine.usualMs))
+    const jobs = sanitize(listNames(hung), SHOWN_LENGTH_MAX)
+    const text = `jobs of the queue ${this.#name} wait, while ${jobs} ${hung.length === 1 ? 'has' : 'have'} shown no progress for over ${time}: cancel a job that hangs or restart its worker, and let a long one call progress()`
+    this.#report('job-hung', hung.length === 0 ? undefined : text)
+  }
+
+  /** @param text undefined ends the problem. */
+  #report(code: 'job-failed' | 'job-hung', text: string | undefined): void {
+    if (text === this.#texts.get(code)) return
+    this.#texts.set(code, text)
+    if (text === undefined) this.#scope.clear(code)
+    else this.#scope.raise(code, text, { subject: this.#name })
   }
 
   #reviewWorkers(): void {

@@ -5,18 +5,21 @@ import { toHex } from '../../../protocol/base/bytes.ts'
 import { SetMap } from '../../../protocol/base/set-map.ts'
 import { type ExchangeAnswer, readRequest } from '../../../protocol/jobs/exchange.ts'
 import type { Job } from '../../../protocol/jobs/job-table.ts'
+import { DEFAULT_SETTINGS, type QueueSettings } from '../../../protocol/jobs/jobs.ts'
 import {
-  DEFAULT_SETTINGS,
-  type QueueSettings,
-  type StoredJob,
-} from '../../../protocol/jobs/jobs.ts'
-import { encodeJob, type QueueHead, replayJob } from '../../../protocol/jobs/journal-format.ts'
+  encodeJob,
+  type JobItem,
+  type QueueHead,
+  QueueReplay,
+} from '../../../protocol/jobs/journal-format.ts'
 import { QueueMachine } from '../../../protocol/jobs/queue-machine.ts'
-import { onAbort, type ResettableTimer, type Scope } from '../kit.ts'
+import { isConnected, onAbort, type ResettableTimer, type Scope } from '../kit.ts'
 import type { Caller, Endpoint } from './directory.ts'
 import { JobError } from './errors.ts'
 import { HostProblems } from './host-problems.ts'
 import { Journal } from './journal.ts'
+import { ResultArchive } from './result-archive.ts'
+import { ResultFiles } from './result-files.ts'
 import { RunningClock, TICK_MS } from './running-clock.ts'
 
 const ID_BYTES = 6
@@ -31,8 +34,9 @@ type Reply = (answer: Promise<ExchangeAnswer>) => void
 export class Host {
   readonly name: string
   readonly journal: Journal<QueueHead, Job>
-  // open() sets these four.
+  // open() sets these five.
   machine!: QueueMachine<Reply>
+  archive!: ResultArchive
   problems!: HostProblems
   #id!: string
   #settings!: QueueSettings
@@ -41,8 +45,6 @@ export class Host {
   readonly #timer: ResettableTimer
   /** The calls of clients that wait for a change, by the ids of their jobs. */
   readonly #watchers = new SetMap<string, () => void>()
-  /** The sessions whose requests are open, by the uuids of their nodes. */
-  readonly #asking = new SetMap<string, string>()
   /** Aborted when calls have to end, because the host or its node stops. */
   #waits = new AbortController()
   #isRunDue = false
@@ -64,28 +66,17 @@ export class Host {
   /** @param given the settings that replace the stored ones. */
   async open(given: Partial<QueueSettings>): Promise<void> {
     const scope = this.#scope
-    const randomId = (): string => toHex(scope.lyre.randomBytes(ID_BYTES))
-    const saved = new Map<string, StoredJob>()
-    let head: QueueHead = { id: randomId(), now: 0, settings: DEFAULT_SETTINGS }
-    const isDamaged = await this.journal.read<StoredJob>((record) => {
-      head = record.head
-      for (const item of record.items) replayJob(saved, item)
-    })
+    const files = new ResultFiles(scope.lyre, this.name)
+    await files.open()
+    await this.#load(given)
     if (scope.isClosed) return
 
-    const settings = { ...head.settings, ...given }
-    const jobs = [...saved.values()].sort((one, other) => one.order - other.order)
-    this.#id = head.id
-    this.#settings = settings
-    this.#clock.resume(head.now)
-    const setup = { id: head.id, run: randomId(), settings, jobs, isDamaged }
-    this.machine = new QueueMachine(setup, head.now)
-    this.problems = new HostProblems(scope, this.name, this.machine, settings)
+    const { name, machine, journal } = this
+    const settings = this.#settings
+    const onChange = (): void => this.handleChange()
+    this.archive = new ResultArchive(scope, { name, settings, machine, journal, files, onChange })
+    this.problems = new HostProblems(scope, { name, settings, machine, archive: this.archive })
 
-    // A worker that may have lost power has to ask again before it gets a job.
-    scope.on(scope.lyre, 'evasive', ({ peer }) => {
-      for (const session of this.#asking.get(peer.uuid)) this.#wake(session)
-    })
     // The node's stop waits for running calls, while its own worker still needs this host.
     scope.onStop('requests', () => void this.#endWaits())
     scope.own(() => {
@@ -143,22 +134,39 @@ export class Host {
     }
   }
 
+  /** It is not a part of open(), whose closures would keep the saved jobs with all their data. */
+  async #load(given: Partial<QueueSettings>): Promise<void> {
+    const replay = new QueueReplay()
+    const isDamaged = await this.journal.read<JobItem>((record) => replay.apply(record))
+    const head = replay.head ?? { id: this.#randomId(), now: 0, settings: DEFAULT_SETTINGS }
+
+    const { id, now, usualMs } = head
+    const settings = { ...head.settings, ...given }
+    this.#id = id
+    this.#settings = settings
+    this.#clock.resume(now)
+    const setup = { id, run: this.#randomId(), settings, jobs: replay.jobs(), isDamaged, usualMs }
+    this.machine = new QueueMachine(setup, now)
+  }
+
+  #randomId(): string {
+    return toHex(this.#scope.lyre.randomBytes(ID_BYTES))
+  }
+
   async #exchange({ peer, signal }: Caller, given: unknown): Promise<ExchangeAnswer> {
     const request = readRequest(given)
     let unlisten = (): void => {}
-    this.#asking.add(peer.uuid, request.session)
     try {
       return await new Promise<ExchangeAnswer>((reply, reject) => {
         unlisten = onAbort(signal, () => {
           this.machine.handleHangUp(reply)
           reject(signal?.reason)
         })
-        this.machine.handleExchange(reply, request, peer.name, this.now())
+        this.machine.handleExchange(reply, request, peer, this.now())
         this.handleChange()
       })
     } finally {
       unlisten()
-      this.#asking.delete(peer.uuid, request.session)
     }
   }
 
@@ -170,8 +178,11 @@ export class Host {
   #run(): void {
     this.#isRunDue = false
     const now = this.now()
+    const { lyre } = this.#scope
+    this.machine.handleConnections((uuid) => uuid === lyre.uuid || isConnected(lyre, uuid), now)
     this.machine.handleTimeout(now)
     this.#drain()
+    this.archive.review()
     this.problems.review()
     if (now >= this.#savedAt + CLOCK_SAVE_MS && this.machine.jobs.bytes > 0) this.journal.save()
     this.#timer.within(Math.min(this.machine.pollTimeout() - now, TICK_MS))
@@ -201,7 +212,8 @@ export class Host {
   }
 
   #head(): QueueHead {
+    const { usualMs } = this.machine
     this.#savedAt = this.now()
-    return { id: this.#id, now: this.#savedAt, settings: this.#settings }
+    return { id: this.#id, now: this.#savedAt, settings: this.#settings, usualMs }
   }
 }

@@ -3,9 +3,11 @@
  * @module lyre/jobs
  */
 
+import { toHex } from '../../../protocol/base/bytes.ts'
 import { CONCURRENCY_MAX } from '../../../protocol/jobs/exchange.ts'
 import type { QueueSettings } from '../../../protocol/jobs/jobs.ts'
 import { sha256 } from '../../host/system/hash.ts'
+import { abortAndWatch } from '../../host/system/noticed-abort.ts'
 import {
   checkInteger,
   checkNode,
@@ -51,6 +53,7 @@ export type {
   WorkOptions,
 } from './types.ts'
 
+const SESSION_BYTES = 8
 const SETTING_MINIMA: QueueSettings = {
   attemptsMax: 1,
   keepMs: 1_000,
@@ -114,9 +117,18 @@ export async function work<Queue extends QueueDefinition>(
   return await openOnce(lyre, `a worker of the queue ${queue.name}`, async (scope) => {
     const hasState = settingsOf(lyre).state !== undefined
     const store = hasState ? new OutcomeStore(scope, queue.name) : undefined
-    const saved = (await store?.load()) ?? []
-    const anyHandler = handler as JobHandler<unknown, unknown>
-    const worker = new Worker({ scope, queue, handler: anyHandler, concurrency, store, saved })
+    const session = toHex(lyre.randomBytes(SESSION_BYTES))
+    const past = (await store?.open(session)) ?? { outcomes: [], sessions: [] }
+    const worker = new Worker({
+      scope,
+      queue,
+      handler: handler as JobHandler<unknown, unknown>,
+      abortAndWatch: (controller, reason) => abortAndWatch(controller, reason, lyre.clock),
+      session,
+      concurrency,
+      store,
+      past,
+    })
     return closing(() => worker.close())
   })
 }

@@ -46,19 +46,25 @@ export function infoOf(job: Job): JobInfo {
   return {
     ...statusOf(job),
     ...(job.data !== undefined && { job: decodePayload(job.data) }),
-    ...(job.result !== undefined && { result: decodePayload(job.result) }),
+    ...(job.result !== undefined && hasEnded(job.state) && { result: decodePayload(job.result) }),
   }
 }
 
-/** @returns undefined if the client is up to date. */
-export function newsOf(job: Job, index: number, known: string): JobNews | undefined {
-  if (known === END_MARK) {
-    if (!hasEnded(job.state)) return undefined
-    const result = job.result === undefined ? undefined : decodePayload(job.result)
-    return { index, status: statusOf(job), result }
-  }
-  const mark = `${job.state} ${job.attempt} ${crc32(utf8(job.progress ?? ''))}`
-  return mark === known ? undefined : { index, status: statusOf(job), mark }
+/** Whether a client that knows this mark has to hear of the job. */
+export function hasNews(job: Job, known: string): boolean {
+  return known === END_MARK ? hasEnded(job.state) : known !== markOf(job)
+}
+
+export function newsOf(job: Job, index: number, known: string): JobNews {
+  const status = statusOf(job)
+  if (known !== END_MARK) return { index, status, mark: markOf(job) }
+  // Its file cannot be read, and a client takes the missing result of a done job for `undefined`.
+  if (job.state === 'done' && job.error) return { index, status: { ...status, state: 'failed' } }
+  return { index, status, result: job.result === undefined ? undefined : decodePayload(job.result) }
+}
+
+function markOf({ state, attempt, progress = '' }: Job): string {
+  return `${state} ${attempt} ${crc32(utf8(progress))}`
 }
 
 /**

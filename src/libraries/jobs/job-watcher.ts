@@ -6,7 +6,7 @@ import { INTERESTS_MAX } from './client-service.ts'
 import { type CallLimits, TRANSFER_MS } from './directory.ts'
 import { JobError, messageOf, stoppedBefore, unknownJob } from './errors.ts'
 import type { CallHost, HostCaller } from './host-caller.ts'
-import type { Interest, JobNews } from './job-views.ts'
+import { END_MARK, type Interest, type JobNews } from './job-views.ts'
 
 /** A call is repeated for the rest of its jobs when one has changed, so it names only a few. */
 const GROUP_SIZE = 64
@@ -78,7 +78,11 @@ export class JobWatcher {
     this.#unasked = []
     const evenSize = Math.ceil(this.#waits.size / CALLS_MAX)
     const size = Math.min(Math.max(GROUP_SIZE, evenSize), INTERESTS_MAX)
-    while (waits.length > 0) void this.#ask(waits.splice(0, size))
+    // A full queue refuses only calls that wait for nothing but the ends of jobs (jobs.md 2.6).
+    for (const isForEnd of [true, false]) {
+      const kind = waits.filter(({ interest }) => (interest[1] === END_MARK) === isForEnd)
+      while (kind.length > 0) void this.#ask(kind.splice(0, size))
+    }
   }
 
   async #ask(waits: readonly Wait[]): Promise<void> {

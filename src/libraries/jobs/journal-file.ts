@@ -10,7 +10,7 @@ import {
 } from '../../../protocol/jobs/journal-format.ts'
 import { type DiskFile, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
 
-const FOLDER = 'jobs'
+export const FOLDER = 'jobs'
 /** The file grows in such steps, because a sync that changes its size also writes metadata. */
 const GROWTH_BYTES = 32_768
 /** Reading and replacing yield to the event loop after this much, so that the node stays alive. */

@@ -18,7 +18,10 @@ export interface HostOptions {
   readonly keepMs?: number | undefined
   /** How long a worker may be gone before it loses its jobs. At least 1,000. Default: 60,000. */
   readonly lostAfterMs?: number | undefined
-  /** The memory for all jobs and results, beyond which new jobs are refused. Default: 128 MiB. */
+  /**
+   * The memory for all jobs and results. Beyond it, results go to files, and if that is not enough,
+   * new jobs are refused. Default: 128 MiB.
+   */
   readonly bytesMax?: number | undefined
 }
 
@@ -49,6 +52,12 @@ export interface JobContext {
    * @throws UsageError if it cannot be sent, or has more than 4,096 characters as JSON.
    */
   progress(value: unknown): void
+  /**
+   * Says that none of the work was done, as at a printer without paper. The job waits again and
+   * uses up no attempt, and this worker takes no job for `pauseMs`. It ends the handler by
+   * throwing.
+   */
+  giveBack(pauseMs: number): never
 }
 
 /** Does one job. If it throws, the job is tried again. */
@@ -118,11 +127,14 @@ export interface JobInfo<Job = unknown, Result = unknown> extends JobStatus {
 
 /** The client of a queue. Its methods reject with a JobError, or with the reason of a signal. */
 export interface QueueClient<Job = unknown, Result = unknown, ResultOutput = Result> {
-  /** Resolves with the id when the job is on the host's disk. */
+  /**
+   * Resolves with the id when the job is on the host's disk. Its `timeoutMs` begins again whenever
+   * the host confirms another job of this node, so any number of calls may wait.
+   */
   add(job: Job, options?: AddOptions): Promise<string>
   /**
-   * Waits for the result, also while the host restarts. Rejects if the job has failed or was
-   * cancelled, and with a TimeoutError after `timeoutMs`.
+   * Waits for the result, also while the host restarts. Rejects if the job has failed, was
+   * cancelled or cannot start in a full queue, and with a TimeoutError after `timeoutMs`.
    */
   result(id: string, options?: QueueCallOptions): Promise<ResultOutput>
   /** Yields the status of a job now and after changes, until it neither waits nor runs. */

@@ -1,18 +1,16 @@
 // A worker: asks the hosts of a queue for jobs, runs them, and hands their outcomes back.
 // Spec: jobs.md 5.
 
-import { toHex } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { type Assignment, readAnswer } from '../../../protocol/jobs/exchange.ts'
-import { type OwedOutcome, WorkerMachine } from '../../../protocol/jobs/worker-machine.ts'
-import type { ResettableTimer, Scope } from '../kit.ts'
+import { WorkerMachine, type WorkerPast } from '../../../protocol/jobs/worker-machine.ts'
+import { listNames, type ResettableTimer, type RunningWork, type Scope, sanitize } from '../kit.ts'
 import { Attempt, type Workplace } from './attempt.ts'
 import { workerServiceOf } from './definition.ts'
 import { directoryOf, type HostLink, TRANSFER_MS } from './directory.ts'
 import { messageOf } from './errors.ts'
 import type { OutcomeStore } from './outcome-store.ts'
 
-const SESSION_BYTES = 8
 const RETRY_MS = 500
 /** A job that ends in this time saves a request, which it would have to wake at once. */
 const SHORT_JOB_MS = 5
@@ -25,11 +23,13 @@ const UNREACHABLE_MS = 30_000
 /** How long a stopping worker tries to reach its host, if its outcomes are saved and if not. */
 const PARTING_MS = { saved: 2_000, unsaved: 20_000 } as const
 
-export interface WorkerSetup extends Omit<Workplace, 'onProgress'> {
+export interface WorkerSetup extends Omit<Workplace, 'onProgress' | 'onPause'> {
+  /** Random for each worker. */
+  readonly session: string
   readonly concurrency: number
   /** Undefined without a state folder. */
   readonly store: OutcomeStore | undefined
-  readonly saved: readonly OwedOutcome[]
+  readonly past: WorkerPast
 }
 
 export class Worker {
@@ -49,16 +49,22 @@ export class Worker {
   #hosts: readonly HostLink[] = []
   /** Ends the present wait of the loop, which is a rest or a held answer. */
   #wake: (() => void) | undefined
+  /** Ends the wait of a stop for the jobs that may run only once. */
+  #handleUnrepeatableDone: (() => void) | undefined
   #isLeaving = false
   #isUnheard = false
 
-  constructor({ concurrency, store, saved, ...place }: WorkerSetup) {
+  constructor({ session, concurrency, store, past, ...place }: WorkerSetup) {
     const { scope } = place
     this.#scope = scope
-    this.#place = { ...place, onProgress: (ticket, value) => this.#handleProgress(ticket, value) }
+    this.#place = {
+      ...place,
+      onProgress: (ticket, value) => this.#handleProgress(ticket, value),
+      onPause: (ms) => this.#pause(ms),
+    }
     this.#store = store
-    this.#session = toHex(scope.lyre.randomBytes(SESSION_BYTES))
-    this.#machine = new WorkerMachine(this.#session, concurrency, saved)
+    this.#session = session
+    this.#machine = new WorkerMachine(session, concurrency, past)
     this.#leaseTimer = scope.timer(() => this.#checkLeases())
     this.#progressTimer = scope.timer(() => this.#wake?.())
     this.#restTimer = scope.timer(() => this.#wake?.())
@@ -69,7 +75,13 @@ export class Worker {
       graceEnd.addEventListener('abort', () => this.#hurry())
       return this.#leave()
     })
+    scope.onStop('unrepeatable', () => this.#awaitUnrepeatable())
+    scope.onStop('exit', ({ unsent }) => {
+      const what = 'the result of the job'
+      for (const key of this.#unrepeatableIds()) unsent.push({ what, key, endsWithNode: false })
+    })
     scope.own(() => {
+      this.#reportAbandoned()
       this.#hurry()
       this.#part()
     })
@@ -131,11 +143,13 @@ export class Worker {
       if (this.#isUnheard) this.#scope.clear('queue-unreachable')
       this.#isUnheard = false
       if (this.#scope.isClosed) return 0
+      const countBefore = this.#attempts.size
       machine.handleAnswer(answer, clock.uptime())
       this.#drain()
+      if (this.#handleUnrepeatableDone && !machine.hasUnrepeatable) this.#handleUnrepeatableDone()
 
       if (machine.hasNews) return 0
-      if (answer.assignments.length > 0) return SHORT_JOB_MS
+      if (this.#attempts.size > countBefore) return SHORT_JOB_MS
       return this.#hosts.length > 1 ? TURN_MS : 0
     } catch (error) {
       this.#wake = undefined
@@ -169,6 +183,7 @@ export class Worker {
     for (let effect = machine.pollEffect(); effect; effect = machine.pollEffect()) {
       if (effect.type === 'start') void this.#start(effect.assignment, effect.queue)
       else if (effect.type === 'abort') this.#attempts.get(effect.ticket)?.abort(effect.cause)
+      else if (effect.type === 'resume') this.#wake?.()
       else this.#store?.forget(effect.ticket)
     }
     const dueAt = machine.pollTimeout()
@@ -198,6 +213,11 @@ export class Worker {
     this.#progressTimer.within(PROGRESS_MS)
   }
 
+  #pause(ms: number): void {
+    this.#machine.pause(ms, this.#scope.lyre.clock.uptime())
+    this.#drain()
+  }
+
   #handleHosts(): void {
     const uuidsOf = (hosts: readonly HostLink[]): string[] => hosts.map(({ uuid }) => uuid)
     const before = uuidsOf(this.#hosts)
@@ -217,6 +237,30 @@ export class Worker {
     this.#machine.leave()
     this.#handleNews()
     return this.#loop
+  }
+
+  /** @returns undefined if the worker has no job that may run only once. */
+  #awaitUnrepeatable(): RunningWork | undefined {
+    if (!this.#machine.hasUnrepeatable) return undefined
+    const ended = new Promise<void>((resolve) => {
+      this.#handleUnrepeatableDone = resolve
+      void this.#loop.then(resolve)
+    })
+    return { name: `a job of the queue ${this.#place.queue.name}`, ended }
+  }
+
+  /** The running jobs that may run only once. */
+  #unrepeatableIds(): string[] {
+    const assignments = [...this.#attempts.values()].map(({ assignment }) => assignment)
+    return assignments.filter(({ isOnce }) => isOnce).map(({ id }) => sanitize(id))
+  }
+
+  #reportAbandoned(): void {
+    const ids = this.#unrepeatableIds()
+    if (ids.length === 0) return
+    const jobs = `${ids.length === 1 ? 'job' : 'jobs'} ${listNames(ids)}`
+    const text = `the node stops in the middle of the ${jobs} of the queue ${this.#place.queue.name}, which will fail as interrupted: check how far the work has got. close() of the worker waits without a limit`
+    this.#scope.emitWarning('job-abandoned', text)
   }
 
   #hurry(): void {

@@ -272,7 +272,7 @@ interface Codes {
    */
   'job-failed': Code<'status' | 'event', 'problem'>
   /**
-   * A queue has reached `bytesMax`, and refuses new jobs.
+   * A queue has reached `bytesMax` and can move no results to files, so it refuses new jobs.
    * @see docs/reference/jobs.md#limits
    */
   'queue-full': Code<'status' | 'event', 'problem'>
@@ -286,6 +286,18 @@ interface Codes {
    * worker.
    */
   'job-stuck': Code<'status', 'problem'>
+  /**
+   * Jobs wait while a running one has shown no progress for much longer than those of its queue
+   * take.
+   * @see docs/reference/jobs.md#hung-jobs
+   */
+  'job-hung': Code<'status' | 'event', 'problem'>
+  /**
+   * A node has stopped before a job with `attemptsMax: 1` had ended, which then fails as
+   * `interrupted`.
+   * @see docs/reference/jobs.md#stopping-a-worker
+   */
+  'job-abandoned': Code<'event', 'warning'>
   /** Jobs have waited for `lostAfterMs`, and no worker that may take them is present. */
   'queue-unserved': Code<'status', 'warning'>
   /**
@@ -296,7 +308,7 @@ interface Codes {
   /** The disk of a host or worker refuses to save jobs, or has not answered for 30 s. */
   'queue-unwritten': Code<'status' | 'event', 'problem'>
   /**
-   * Loss: the journal of a host or worker was damaged.
+   * Loss: the journal of a host or worker, or a file with results, was damaged.
    * @see docs/reference/jobs.md#the-disk
    */
   'queue-damaged': Code<'status' | 'event', 'problem'>

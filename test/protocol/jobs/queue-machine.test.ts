@@ -4,32 +4,36 @@ import t from 'tap'
 import { DEFAULT_SETTINGS } from '../../../protocol/jobs/jobs.ts'
 import { QueueMachine } from '../../../protocol/jobs/queue-machine.ts'
 
-/** A worker's session has its name. */
-function open(settings = {}, { jobs = [], isDamaged = false } = {}) {
+/** A worker's session and its node have its name. */
+function open(settings = {}, { jobs = [], isDamaged = false, usualMs = undefined } = {}) {
   const run = jobs.length === 0 ? 'r' : 'next'
   const setup = { id: 'q', run, settings: { ...DEFAULT_SETTINGS, ...settings }, jobs, isDamaged }
-  const machine = new QueueMachine(setup, 0)
+  const machine = new QueueMachine({ ...setup, usualMs }, 0)
   const host = {
     machine,
     now: 0,
     sequence: 0,
     effects: [],
+    /** The nodes without a connection. */
+    down: new Set(),
     job: (id) => machine.jobs.get(id),
     add: (id, more = {}) => machine.add({ id, digest: 'd', data: '1', ...more }),
     saved: () => [...machine.jobs.all()].map((job) => ({ ...job })),
     /** @returns the answers, by worker. */
     pass(ms = 0) {
       host.now += ms
+      machine.handleConnections((node) => !host.down.has(node), host.now)
       machine.handleTimeout(host.now)
       host.effects = []
       for (let one = machine.pollEffect(); one; one = machine.pollEffect()) host.effects.push(one)
       const answers = host.effects.filter(({ type }) => type === 'answer')
       return Object.fromEntries(answers.map(({ call, answer }) => [call, answer]))
     },
-    send(worker, fields = {}) {
+    send(worker, { uuid = worker, ...fields } = {}) {
       const lists = { held: [], outcomes: [], progress: [] }
       const request = { queue: 'q', session: worker, sequence: ++host.sequence, room: 1, ...lists }
-      machine.handleExchange(worker, { ...request, mayWait: false, ...fields }, worker, host.now)
+      const sender = { uuid, name: worker }
+      machine.handleExchange(worker, { ...request, mayWait: false, ...fields }, sender, host.now)
     },
     ask(worker, fields = {}) {
       host.send(worker, fields)
@@ -43,6 +47,7 @@ function open(settings = {}, { jobs = [], isDamaged = false } = {}) {
 }
 
 const idsOf = (answer) => answer.assignments.map(({ id }) => id)
+const ticketsOf = (answer) => answer.assignments.map(({ ticket }) => ticket)
 
 t.test('jobs.md 2.1: a known id changes nothing', async (t) => {
   const { add, saved } = open()
@@ -165,7 +170,10 @@ t.test(
     const second = take('ada')
     t.has(second, { id: 'a', attempt: 1, ticket: 'r.2', isOnce: true })
     report('ada', second, 'released')
-    t.has(take('bob'), { id: 'a', attempt: 2 }, 'the next handler learns of the one that began')
+    const third = take('bob')
+    t.has(third, { id: 'a', attempt: 2 }, 'the next handler learns of the one that began')
+    report('bob', third, 'released', { isUntouched: true })
+    t.has(take('bob'), { id: 'a', attempt: 2 }, 'but not of one that has done nothing')
   },
 )
 
@@ -194,25 +202,71 @@ t.test('jobs.md 3.6: a request waits for news, a wake or its time', async (t) =>
   t.same(Object.keys(pass()), ['cat'])
 })
 
-t.test('jobs.md 4.1, 4.3: a silent worker loses its job, and its result is ignored', async (t) => {
-  const { add, take, pass, report, job, ask, machine } = open()
+t.test('jobs.md 3.8: an offered job is attempted only when its worker lists it', async (t) => {
+  const host = open({ attemptsMax: 1 })
+  const { add, ask, pass, job } = host
+  const offerTo = (worker) => ticketsOf(ask(worker, { takesOffers: true }))
   add('a')
-  const first = take('ada')
-  pass(65_999)
-  t.same([take('bob'), machine.pollTimeout()], [undefined, 66_000])
-  pass(1)
-  const second = take('bob')
-  t.equal(second.attempt, 2)
-  t.same(ask('ada', { held: [first.ticket] }).revoked, [first.ticket])
-  report('ada', first, 'done', { result: '"ada"' })
-  for (const result of ['"bob"', '"again"']) report('bob', second, 'done', { result })
-  t.has(job('a'), { state: 'done', result: '"bob"', error: undefined })
+  pass()
+  const lost = offerTo('ada')
+  t.same([host.effects.map(({ type }) => type), offerTo('bob')], [['answer'], []])
+  pass(66_000)
+  t.has(job('a'), { state: 'waiting', attempt: 0, attemptsLeft: 1 })
+
+  offerTo('bob')
+  const held = offerTo('bob')
+  t.same(ask('ada', { held: lost }).revoked, lost)
+  t.same(ask('bob', { held }).revoked, [])
+  t.same(
+    host.effects.map(({ type }) => type),
+    ['save', 'answer'],
+  )
+  t.has(job('a'), { state: 'running', attempt: 1, worker: 'bob' })
 })
+
+t.test('jobs.md 3.8: an offer ends with a cancellation or a restart of the host', async (t) => {
+  const before = open({ attemptsMax: 1 })
+  before.add('a')
+  const held = ticketsOf(before.ask('ada', { takesOffers: true }))
+  const after = open({}, { jobs: before.saved() })
+  t.match(after.ask('ada', { held }), { revoked: held, assignments: [{ id: 'a', attempt: 1 }] })
+  before.machine.cancel(before.job('a'), 0)
+  t.same([before.ask('ada', { held }).revoked, before.job('a').state], [held, 'cancelled'])
+})
+
+t.test('jobs.md 3.9: a worker without a connection gets no job, and loses its offer', async (t) => {
+  const { add, send, ask, pass, take, down } = open({ attemptsMax: 1 })
+  send('ada', { mayWait: true })
+  down.add('ada')
+  add('a')
+  t.same(idsOf(pass().ada), [])
+  t.same(idsOf(ask('bob', { takesOffers: true })), ['a'])
+  down.add('bob')
+  t.has(take('cat'), { id: 'a', attempt: 1 })
+})
+
+t.test(
+  'jobs.md 4.1, 4.3: a silent worker loses its job, and the next result counts once',
+  async (t) => {
+    const { add, take, pass, report, job, ask, machine } = open()
+    add('a')
+    const first = take('ada')
+    pass(65_999)
+    t.same([take('bob'), machine.pollTimeout()], [undefined, 66_000])
+    pass(1)
+    const second = take('bob')
+    t.equal(second.attempt, 2)
+    t.same(ask('ada', { held: [first.ticket] }).revoked, [first.ticket])
+    report('ada', first, 'done', { result: '"ada"' })
+    for (const result of ['"bob"', '"again"']) report('bob', second, 'done', { result })
+    t.has(job('a'), { state: 'done', result: '"bob"', error: undefined })
+  },
+)
 
 t.test('jobs.md 4.1: a restarted host waits as long as it has promised', async (t) => {
   const before = open()
   for (const id of ['a', 'b']) before.add(id)
-  const held = before.ask('ada', { room: 2 }).assignments.map(({ ticket }) => ticket)
+  const held = ticketsOf(before.ask('ada', { room: 2 }))
   const { pass, ask, job, add } = open({ lostAfterMs: 1_000 }, { jobs: before.saved() })
   pass(65_000)
   t.same(ask('ada', { held }).revoked, [])
@@ -254,6 +308,198 @@ t.test('jobs.md 4.5: a refused result is kept, and its job does not run again', 
   add('a')
   report('ada', take('ada'), 'result', { result: '7' })
   t.has(job('a'), { state: 'failed', result: '7', attempt: 1 })
+})
+
+/** The job `a` runs its third attempt, and the workers of the first two are lost. */
+function withLostAttempts(settings = {}) {
+  const host = open(settings)
+  host.add('a')
+  const tickets = ['ada', 'bob', 'cat'].map((worker) => {
+    host.pass(66_000)
+    return host.take(worker)
+  })
+  return { ...host, tickets }
+}
+
+for (const [how, end] of Object.entries({
+  throws: ({ report }, last) => report('cat', last, 'failed'),
+  'gives it back': ({ report }, last) => report('cat', last, 'released'),
+  'has a refused result': ({ report }, last) => report('cat', last, 'result', { result: '7' }),
+  'has never arrived': ({ ask }) => ask('cat'),
+  'loses its worker': ({ pass }) => pass(66_000),
+})) {
+  t.test(`jobs.md 4.6: an earlier result counts when the running attempt ${how}`, async (t) => {
+    const host = withLostAttempts()
+    const { report, ask, job, tickets } = host
+    const [first, second, last] = tickets
+    ask('cat', { held: [last.ticket], progress: [{ ticket: last.ticket, value: '5' }] })
+    report('bob', second, 'done', { result: '"bob"' })
+    report('ada', first, 'done', { result: '"ada"' })
+    t.same(ask('cat', { held: [last.ticket] }).revoked, [])
+    t.has(job('a'), { state: 'running', progress: '5' })
+    end(host, last)
+    t.has(job('a'), { state: 'done', result: '"bob"', error: undefined })
+  })
+}
+
+t.test('jobs.md 4.6: an earlier result ends a failed job, also after a restart', async (t) => {
+  const before = withLostAttempts()
+  const [first, second] = before.tickets
+  before.pass(66_000)
+  const { report, job } = open({}, { jobs: before.saved() })
+  report('bob', second, 'failed')
+  t.has(job('a'), { state: 'failed', error: { code: 'interrupted' } })
+  report('ada', first, 'done', { result: '1' })
+  t.has(job('a'), { state: 'done', result: '1' })
+})
+
+t.test('jobs.md 4.6: a refused earlier result never becomes a valid one', async (t) => {
+  const { report, pass, job, tickets } = withLostAttempts({ attemptsMax: 4 })
+  const [first, second, third] = tickets
+  report('ada', first, 'result', { result: '1' })
+  pass(66_000)
+  t.has(job('a'), { state: 'waiting', result: undefined })
+  report('bob', second, 'result', { result: '2' })
+  report('cat', third, 'interrupted')
+  t.has(job('a'), { state: 'failed', result: '2', error: { code: 'result' } })
+})
+
+t.test('jobs.md 2.4, 4.6: a cancelled job drops an earlier result', async (t) => {
+  const { report, job, machine, tickets } = withLostAttempts()
+  report('ada', tickets[0], 'done', { result: '1' })
+  machine.cancel(job('a'), 0)
+  t.has(job('a'), { state: 'cancelled', result: undefined })
+})
+
+t.test('jobs.md 4.7: the last attempt after a lost worker runs alone', async (t) => {
+  const { add, ask, pass, machine } = open()
+  for (const id of ['a', 'b']) add(id)
+  for (let count = 0; count < 2; count++) {
+    t.same(idsOf(ask('ada', { room: 4 })), ['a', 'b'])
+    pass(66_000)
+  }
+  t.same(machine.missingWorkers(), [''])
+  add('c')
+  const alone = ask('ada', { room: 4 })
+  const held = ticketsOf(alone)
+  t.same([idsOf(alone), idsOf(ask('ada', { held, room: 3 }))], [['a'], []])
+  t.same(idsOf(ask('ada', { room: 4, outcomes: [{ ticket: held[0], type: 'done' }] })), ['b'])
+})
+
+t.test('jobs.md 4.7: the last attempt of a job that has thrown runs beside others', async (t) => {
+  const { add, ask, take, report, pass } = open({ attemptsMax: 2 })
+  for (const id of ['a', 'b']) add(id)
+  report('ada', take('ada'), 'failed')
+  pass(2_000)
+  t.same(idsOf(ask('ada', { room: 4 })), ['a', 'b'])
+})
+
+t.test('jobs.md 4.7: only one busy worker waits to become idle, and not for ever', async (t) => {
+  const { add, ask, take, report, pass } = open({ attemptsMax: 2 }, { usualMs: 1_000 })
+  for (const id of ['lone', 'a', 'b', 'c', 'd', 'e']) add(id)
+  const first = take('cat')
+  const ada = { held: ticketsOf(ask('ada', { room: 1 })) }
+  const bob = { held: ticketsOf(ask('bob', { room: 2 })) }
+  report('cat', first, 'interrupted')
+  t.same([idsOf(ask('ada', ada)), idsOf(ask('bob', bob))], [[], ['d']])
+  pass(60_001)
+  t.same(idsOf(ask('ada', ada)), ['e'])
+  t.same(idsOf(ask('cat', { room: 4 })), ['lone'])
+})
+
+t.test('jobs.md 4.8: a restarted worker frees the jobs of its former process', async (t) => {
+  const { add, ask, pass, job, down } = open()
+  for (const id of ['a', 'b']) add(id)
+  const [, ticket] = ticketsOf(ask('ada', { room: 2 }))
+  const outcomes = [{ ticket, type: 'done' }]
+  ask('again', { room: 0, outcomes, formerSessions: ['unknown', 'again', 'ada'] })
+  t.equal(job('a').state, 'running', 'a power cut leaves the connection up for a moment')
+  down.add('ada')
+  pass()
+  t.same([job('a').state, job('a').attemptsLeft, job('b').state], ['waiting', 2, 'done'])
+
+  ask('again')
+  const third = ask('third', { uuid: 'again', formerSessions: ['again'] })
+  t.has(third.assignments[0], { id: 'a', attempt: 3 }, 'the node may keep its uuid')
+})
+
+t.test('jobs.md 4.8: a copy of a state folder takes no job from its original', async (t) => {
+  const { add, ask, pass, job, down } = open()
+  add('a')
+  const held = ticketsOf(ask('ada'))
+  ask('copy', { formerSessions: ['ada'] })
+  ask('ada', { held })
+  down.add('ada')
+  pass(30_000)
+  t.equal(job('a').state, 'running')
+})
+
+/** @returns a function that lets a job run for a time, and says whether it counts as hung then. */
+function runJob({ add, take, ask, pass, machine }, id) {
+  add(id)
+  const { ticket } = take('ada')
+  const run = (ms, fields = {}) => {
+    for (let leftMs = ms; leftMs > 0; leftMs -= 30_000) {
+      pass(Math.min(leftMs, 30_000))
+      ask('ada', { held: [ticket], room: 0, ...fields })
+    }
+    return machine.hungJobs().some((job) => job.id === id)
+  }
+  return { ticket, run }
+}
+
+t.test('jobs.md 4.9: a job hangs if others wait, and its progress stands still', async (t) => {
+  const host = open()
+  const quick = runJob(host, 'quick')
+  quick.run(1_000)
+  host.report('ada', quick, 'done')
+
+  const { ticket, run } = runJob(host, 'slow')
+  host.add('for another', { to: 'bob' })
+  t.notOk(run(90_000))
+  host.add('waiting')
+  t.ok(run(1))
+  const progress = [{ ticket, value: '1' }]
+  t.same([run(1, { progress }), run(60_000, { progress }), run(1)], [false, false, true])
+})
+
+t.test('jobs.md 4.9: the limit follows the longest recent jobs of the queue', async (t) => {
+  const HOUR_MS = 3_600_000
+  const host = open()
+  const first = runJob(host, 'first')
+  host.add('second')
+  t.notOk(first.run(HOUR_MS), 'nothing is known about the first job')
+  host.report('ada', first, 'done')
+  host.report('ada', host.take('ada'), 'done')
+  const { run } = runJob(host, 'third')
+  host.add('waiting')
+  t.same([run(9.9 * HOUR_MS), run(1)], [false, true])
+
+  const fresh = open()
+  const only = runJob(fresh, 'only')
+  fresh.add('waiting')
+  t.same([only.run(24 * HOUR_MS), only.run(1)], [false, true])
+  const restarted = open({}, { jobs: fresh.saved() })
+  restarted.report('ada', only, 'done')
+  t.equal(restarted.machine.usualMs, undefined, 'a restarted host has not seen the start')
+})
+
+t.test('jobs.md 7.1, 7.3: a moved result frees its memory, and its file at keepMs', async (t) => {
+  const { add, take, report, pass, job, machine } = open({ bytesMax: 2_000, keepMs: 1_000 })
+  const { results } = machine.jobs
+  const lengths = { a: 900, b: 128, c: 900 }
+  for (const id of Object.keys(lengths)) add(id)
+  for (const length of Object.values(lengths)) {
+    report('ada', take('ada'), 'done', { result: 'x'.repeat(length) })
+  }
+  const [a, c] = results.movable
+  t.same([a.id, c.id, results.movableLength, add('d')], ['a', 'c', 1_800, 'full'])
+
+  for (const moved of [a, c]) machine.handleMoved(moved, { file: 'f', offset: 0, bytes: 9 })
+  t.same([results.movableLength, results.usesFile('f'), add('d')], [0, true, 'added'])
+  pass(1_000)
+  machine.handleMoved(a, { file: 'f', offset: 0, bytes: 9 })
+  t.same([results.usesFile('f'), job('a')], [false, undefined])
 })
 
 t.test('jobs.md 6.3: after damage, a job that may run only once does not start', async (t) => {

@@ -6,12 +6,14 @@ import { WorkerMachine } from '../../../protocol/jobs/worker-machine.ts'
 const job = (ticket, isOnce = false) => ({ ticket, id: ticket, attempt: 1, data: '1', isOnce })
 
 /** The worker has met the host `h` of the queue `q`. */
-function open(saved = []) {
-  const machine = new WorkerMachine('s', 2, saved)
+function open(outcomes = [], sessions = []) {
+  const machine = new WorkerMachine('s', 2, { outcomes, sessions })
   const effects = () => {
     const all = []
     for (let one = machine.pollEffect(); one; one = machine.pollEffect()) {
-      all.push([one.type, one.ticket ?? one.assignment.ticket, one.cause ?? []].flat().join(' '))
+      all.push(
+        [one.type, one.ticket ?? one.assignment?.ticket ?? [], one.cause ?? []].flat().join(' '),
+      )
     }
     return all
   }
@@ -30,7 +32,9 @@ function open(saved = []) {
 t.test('jobs.md 5.1: a handler is aborted 64 s after the host has last answered', async (t) => {
   const { machine, effects, ask } = open()
   ask({ assignments: [job('a'), job('b', true), job('c')], waitedMs: 5_000 }, { answeredAt: 9_000 })
-  t.same([effects(), machine.pollTimeout()], [['start a', 'start b'], 69_000])
+  t.same([effects(), machine.pollTimeout()], [['start a'], 69_000])
+  ask({}, { at: 9_000 })
+  t.same(effects(), ['start b'])
   t.has(ask({}, { at: 10_000 }), { held: ['a', 'b'], room: 0, mayWait: true })
   machine.handleTimeout(73_999)
   t.same(effects(), [])
@@ -47,6 +51,7 @@ t.test('jobs.md 5.2: an assignment that arrives too late is given back', async (
 t.test('jobs.md 5.3: a revoked job takes its place until its handler ends', async (t) => {
   const { machine, effects, ask } = open()
   ask({ assignments: [job('a', true)] })
+  ask()
   ask({ revoked: ['a'] })
   t.same(effects(), ['start a', 'abort a revoked'])
   const { held, room } = ask()
@@ -63,7 +68,12 @@ t.test('jobs.md 5.4: an outcome is sent until a host of its queue has answered',
   ]
   const { machine, effects, ask, hadNews } = open(saved)
   t.same([hadNews, machine.hasNews, machine.owedCount], [true, true, 3])
-  t.has(machine.request('h', 0), { outcomes: [{ ticket: 'a' }], held: ['b'], mayWait: false })
+  t.has(machine.request('h', 0), {
+    outcomes: [{ ticket: 'a' }],
+    held: ['b'],
+    room: 1,
+    mayWait: false,
+  })
   ask({ revoked: ['b'] })
   ask()
   t.same([effects(), machine.hasNews, machine.owedCount], [['forget a', 'forget b'], false, 1])
@@ -86,12 +96,15 @@ t.test('the latest progress is sent until the host has it', async (t) => {
 t.test('jobs.md 5.5: a stopping worker starts nothing, and spares unrepeatable jobs', async (t) => {
   const { machine, effects, ask } = open()
   ask({ assignments: [job('a'), job('b', true)] })
+  ask()
   machine.leave()
   machine.hurry()
   machine.handleOutcome({ ticket: 'a', type: 'released' })
   t.has(ask({ assignments: [job('c')] }), { room: 0, mayWait: true })
   machine.handleOutcome({ ticket: 'b', type: 'done' })
+  t.ok(machine.hasUnrepeatable)
   t.has(ask(), { mayWait: false })
+  t.notOk(machine.hasUnrepeatable)
   t.same(effects(), ['start a', 'start b', 'abort a stop', 'forget a', 'forget b'])
 })
 
@@ -108,4 +121,55 @@ t.test('jobs.md 5.6: a clone of the host has no say while the original is presen
   machine.handleHosts(['clone'])
   askClone()
   t.same(effects(), ['abort a revoked', 'forget b'])
+})
+
+t.test('jobs.md 5.7: an unrepeatable job starts when the host knows who has it', async (t) => {
+  const { machine, effects, ask } = open()
+  ask({ assignments: [job('a', true)] })
+  t.has(machine.request('h', 0), { held: ['a'], room: 1, mayWait: false, takesOffers: true })
+  ask({}, { answeredAt: 64_000 })
+  t.same([effects(), machine.hasNews], [[], true], 'neither a lost nor a stale answer counts')
+  ask({}, { at: 64_000 })
+  t.same([effects(), machine.hasNews], [['start a'], false])
+})
+
+for (const [cause, decline] of Object.entries({
+  stops: ({ machine }) => machine.leave(),
+  pauses: ({ machine }) => machine.pause(1_000, 0),
+  'is cut off': ({ machine }) => machine.handleTimeout(64_000),
+  'loses the offer': ({ ask }) => ask({ revoked: ['a'] }),
+})) {
+  t.test(`jobs.md 5.7: a worker that ${cause} gives an unstarted job back`, async (t) => {
+    const worker = open()
+    worker.ask({ assignments: [job('a', true)] })
+    decline(worker)
+    t.same(worker.ask().outcomes, [{ ticket: 'a', type: 'released', isUntouched: true }])
+    t.same(worker.effects(), ['forget a'])
+  })
+}
+
+t.test('jobs.md 5.8: a pausing worker starts nothing, and keeps its running jobs', async (t) => {
+  const { machine, effects, ask } = open()
+  ask({ assignments: [job('a')] })
+  machine.request('h', 0)
+  machine.pause(0, 0)
+  t.equal(machine.pollTimeout(), 100)
+  for (const ms of [5_000, 1_000]) machine.pause(ms, 0)
+  const answer = { queue: 'q', lostAfterMs: 60_000, waitedMs: 0, revoked: [] }
+  machine.handleAnswer({ ...answer, assignments: [job('b')] }, 0)
+  machine.handleTimeout(4_999)
+  const { held, room } = ask()
+  t.same([held, room, effects()], [['a'], 0, ['start a']])
+  machine.handleTimeout(5_000)
+  t.same([effects(), ask().room], [['resume'], 1])
+})
+
+t.test('jobs.md 5.11: former sessions are named once, after their outcomes', async (t) => {
+  const large = { type: 'done', result: 'x'.repeat(200_000), queue: 'q' }
+  const { machine, ask } = open([{ ticket: 'a', ...large }], ['before'])
+  const requests = [ask(), machine.request('h', 0), ask(), ask()]
+  t.strictSame(
+    requests.map(({ formerSessions }) => formerSessions),
+    [undefined, ['before'], ['before'], undefined],
+  )
 })

@@ -1,10 +1,12 @@
 /**
  * A queue whose host, workers and clients lose power, stop, and are cut off, while disks fail and
- * wall clocks jump. Each run checks that no job is lost, that one worker at a time has a job, and
- * that a job runs again only if it may not have finished.
+ * wall clocks jump. Each run checks that no job is lost, that one worker at a time has a job, that
+ * a job runs again only if it may not have finished, and that a job which may run only once is
+ * interrupted only if it has reached a worker.
  */
 
 import t from 'tap'
+import { WorkerMachine } from '../../../../protocol/jobs/worker-machine.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { defineQueue, hostQueue, useQueue, work } from '../../../../src/libraries/jobs/index.ts'
 import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
@@ -18,12 +20,17 @@ const JOBS_PER_CLIENT = 12
 const FIRST_FAULT_MS = 5_000
 const STORM_MS = 40_000
 const CALM_MS = 600_000
+const RESULT_LENGTH = 2_000
+/** With this, the host has to move most results to files. */
+const SMALL_BYTES_MAX = 20_000
+/** While its disk fails, a host can neither read a file of results nor write one. */
+const DISK_FAULT = /(cannot be read|go to files).*(EIO|ENOSPC|EROFS)/
 
 class Run {
   readonly ledger: Ledger
   readonly #simulation: Simulation
   readonly #random
-  readonly #attemptsMax: number
+  readonly #settings
   /** Without long faults, no dropout excuses a second run. */
   readonly #longFaultShare: number
   /** A worker is cut off for long, and no restart of the host begins the wait for it again. */
@@ -40,10 +47,11 @@ class Run {
     const links = { loss: seed % 5 === 0 ? 0.02 : 0 }
     this.#simulation = new Simulation({ seed, fidelity: seed % 16 ? 'message' : 'wire', links })
     this.#random = this.#simulation.random.fork('jobs')
-    this.#attemptsMax = seed % 3 === 0 ? 1 : 3
+    const bytesMax = seed % 7 === 0 ? SMALL_BYTES_MAX : undefined
+    this.#settings = { attemptsMax: seed % 3 === 0 ? 1 : 3, bytesMax }
     this.#longFaultShare = seed % 2 === 0 ? 0 : 0.5
     this.#losesWorker = seed % 4 === 1
-    this.ledger = new Ledger(() => this.#simulation.now, this.#attemptsMax)
+    this.ledger = new Ledger(() => this.#simulation.now, this.#settings.attemptsMax)
   }
 
   async play(): Promise<string[]> {
@@ -69,7 +77,10 @@ class Run {
     this.#cutPower('host')
     this.#boot('host')
     const listing = useQueue(this.#nodes.get('host'), picks).list()
-    this.ledger.checkEnd(await simulation.runUntil(listing))
+    const listed = await simulation.runUntil(listing)
+    this.ledger.checkEnd(listed.map((job) => ({ ...job, result: Number(job.result) })))
+    const paths = simulation.disk('host').paths()
+    if (paths.some((path) => path.includes('.results-'))) this.ledger.seen.add('file')
     for (const machine of MACHINES) this.#cutPower(machine)
     await simulation.stop()
     return this.ledger.faults
@@ -92,7 +103,7 @@ class Run {
     this.#nodes.set(machine, lyre)
     const program = async () => {
       await lyre.start()
-      if (machine === 'host') await hostQueue(lyre, picks, { attemptsMax: this.#attemptsMax })
+      if (machine === 'host') await hostQueue(lyre, picks, this.#settings)
       else if (WORKERS.includes(machine)) await this.#work(lyre, hasState)
       else await this.#order(lyre)
     }
@@ -104,7 +115,11 @@ class Run {
   async #work(lyre, hasState: boolean): Promise<void> {
     const random = this.#random
     const concurrency = lyre.name === 'ada' ? 3 : 1
-    const handler = async (job, { id, attempt, signal }) => {
+    const handler = async (job, { id, attempt, signal, giveBack }) => {
+      if (random.chance(0.05)) {
+        this.ledger.noteGivenBack(id)
+        giveBack(random.between(0, 3_000))
+      }
       const run = this.ledger.start({ lyre, hasState, concurrency, job, id, attempt, signal })
       const isObedient = random.chance(0.7)
       const isLong = random.chance(0.03)
@@ -112,10 +127,10 @@ class Run {
         lyre.clock.schedule(isLong ? 80_000 : random.between(0, 6_000), () => resolve(false))
         if (isObedient) signal.addEventListener('abort', () => resolve(true))
       })
-      const hasThrown = isStopped || random.chance(0.1)
+      const hasThrown = isStopped || random.chance(attempt === 1 ? 0.1 : 0.4)
       this.ledger.end(run, hasThrown)
       if (hasThrown) throw new Error('jammed')
-      return run.number
+      return String(run.number).padEnd(RESULT_LENGTH)
     }
     await work(lyre, picks, handler, { concurrency })
   }
@@ -132,7 +147,8 @@ class Run {
       await this.#untilAnswered(lyre, () => queue.add({ id }, { id, to, timeoutMs: 10_000 }))
       this.ledger.confirm(id)
       const note = (outcome) => this.ledger.noteOutcome(id, outcome)
-      results.push(queue.result(id).then(note, ({ code }) => code === 'stop' || note(code)))
+      const result = this.#untilAnswered(lyre, () => queue.result(id).then(Number))
+      results.push(result.then(note, ({ code }) => code === 'stop' || note(code)))
     }
 
     const [{ id, to }] = this.#plans.get(lyre.name)
@@ -149,8 +165,10 @@ class Run {
       try {
         return await call()
       } catch (error) {
-        const isPassing = ['unserved', 'unconfirmed'].includes(error.code)
+        const isPassing =
+          ['unserved', 'unconfirmed'].includes(error.code) || DISK_FAULT.test(error.message)
         if (!isPassing || lyre.state !== 'started') throw error
+        await new Promise((resolve) => lyre.clock.schedule(100, resolve))
       }
     }
   }
@@ -224,8 +242,16 @@ class Run {
 t.test('under faults, no job is lost, shared, or repeated without a cause', async (t) => {
   const seeds = chooseSeeds(30)
   const seen = new Map()
+  let run: Run
+  // No handler sees a job that has arrived, and waits for the host to save who has it.
+  const { handleAnswer } = WorkerMachine.prototype
+  WorkerMachine.prototype.handleAnswer = function (answer, now) {
+    for (const { id } of answer.assignments) run.ledger.noteArrival(id)
+    handleAnswer.call(this, answer, now)
+  }
+
   await playSeeds(t, seeds, async (seed) => {
-    const run = new Run(seed)
+    run = new Run(seed)
     const faults = await run.play()
     for (const what of run.ledger.seen) seen.set(what, (seen.get(what) ?? 0) + 1)
     return faults
@@ -236,8 +262,11 @@ t.test('under faults, no job is lost, shared, or repeated without a cause', asyn
     'after death',
     'after outage',
     'after throw',
+    'file',
+    'given back',
     'interrupted',
     'late result',
   ]
-  t.same([...seen.keys()].sort(), expected, `seeds with each case: ${[...seen].join('; ')}`)
+  const missing = expected.filter((what) => !seen.has(what))
+  t.same(missing, [], `seeds with each case: ${[...seen].join('; ')}`)
 })

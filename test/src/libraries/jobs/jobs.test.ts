@@ -130,6 +130,37 @@ t.test('the error of a job lacks the values of a query', async (t) => {
   await t.rejects(result(await add('a')), /print\?key=\[hidden\]$/)
 })
 
+t.test('a job that is given back uses up no attempt, and its worker pauses', async (t) => {
+  const { add, worker, result, run, starts, office } = await openWarehouse(t, { attemptsMax: 1 })
+  let hasPaper = false
+  const printed = []
+  const ada = await worker('ada', ({ id, giveBack }) => {
+    if (!hasPaper) giveBack(10_000)
+    printed.push(id)
+  })
+  for (const id of ['a', 'b']) await add(id)
+  await run(45_000)
+  t.same([starts, [office, ada].flatMap(codesOf)], [Array(5).fill('ada a 1'), []])
+  hasPaper = true
+  await result('b')
+  t.same(printed, ['a', 'b'])
+})
+
+t.test('a job stays given back if its handler catches that, and goes to another', async (t) => {
+  const { add, worker, result, run, starts } = await openWarehouse(t)
+  let late = (_: number) => {}
+  await worker('ada', ({ giveBack }) => {
+    t.throws(() => giveBack(), /pauseMs of giveBack\(\) has to be a number/)
+    t.throws(() => giveBack(60_000), /has given its job back/)
+    late = giveBack
+  })
+  await add('a')
+  await run(3_000)
+  t.throws(() => late(1_000), /comes too late/)
+  await worker('bob')
+  t.same([await result('a'), starts], [{ by: 'bob' }, ['ada a 1', 'bob a 1']])
+})
+
 t.test('a client watches the progress of a job, and cancels it', async (t) => {
   const { add, worker, result, queue, until, starts } = await openWarehouse(t)
   await worker('ada', async ({ id, progress, signal }, sleep) => {

@@ -35,6 +35,16 @@ export class Ledger {
     this.#jobs.get(id).confirmedAt ??= this.#now()
   }
 
+  /** An answer with this job has reached a worker. */
+  noteArrival(id: string): void {
+    this.#jobs.get(id).hasArrived = true
+  }
+
+  noteGivenBack(id: string): void {
+    this.#jobs.get(id).wasGivenBack = true
+    this.seen.add('given back')
+  }
+
   /** @returns a function that ends it. */
   beginOutage(machine: string): () => void {
     const outage = { machine, from: this.#now(), to: Number.POSITIVE_INFINITY }
@@ -61,7 +71,7 @@ export class Ledger {
     if (busyCount >= concurrency) this.#fail(id, `is one too many for ${lyre.name}`)
     if ((job.to ?? lyre.name) !== lyre.name) this.#fail(id, `runs on ${lyre.name}`)
     if (job.runs.length > 0) this.#checkRepeat(job.runs.at(-1), run)
-    else if (run.attempt === 1) this.#checkOrder(job)
+    else if (run.attempt === 1 && !job.wasGivenBack) this.#checkOrder(job)
 
     signal.addEventListener('abort', () => {
       if (!this.#isLive(run)) return
@@ -86,7 +96,7 @@ export class Ledger {
     const job = this.#jobs.get(id)
     const last = job.runs.at(-1)
     if (typeof outcome === 'number') {
-      if (outcome !== last.number) this.#fail(id, 'has the result of a superseded attempt')
+      if (outcome !== last.number) this.#checkEarlierResult(job, outcome)
       if (job.wasInterrupted) this.seen.add('late result')
       job.isDone = true
     } else if (job.isDone) this.#fail(id, `has lost its result, and gives ${outcome}`)
@@ -94,15 +104,17 @@ export class Ledger {
       job.wasInterrupted = true
       this.seen.add(outcome)
       if (this.#outages.length === 0) this.#fail(id, 'is interrupted without a fault')
+      if (this.#attemptsMax === 1 && !job.hasArrived) {
+        this.#fail(id, 'is interrupted, although it has reached no worker')
+      }
     } else if (outcome !== 'failed' || !last?.hasThrown) this.#fail(id, `gives ${outcome}`)
   }
 
   /** @param listed the jobs that the host has after a last power cut. */
   checkEnd(listed): void {
     if (listed.length !== this.#jobs.size) this.faults.push(`${listed.length} jobs are left`)
-    for (const { id, state, attempt, result, error } of listed) {
+    for (const { id, state, attempt, worker, result, error } of listed) {
       const { runs } = this.#jobs.get(id)
-      const last = runs.at(-1)
       this.noteOutcome(id, state === 'done' ? result : (error?.code ?? state))
       if (state === 'done') continue
       // A stop gives its attempt back, unless the host does not hear of it in time.
@@ -110,9 +122,25 @@ export class Ledger {
       if (attempt < this.#attemptsMax || attempt > this.#attemptsMax + releasedCount) {
         this.#fail(id, `is ${state} after attempt ${attempt}`)
       }
-      const hasResult = last?.attempt === attempt && !last.hasThrown && !this.#isWiped(last)
-      if (hasResult) this.#fail(id, 'has failed, although its last attempt has a result')
+      if (runs.some((run) => !run.hasThrown && !this.#isWiped(run))) {
+        this.#fail(id, 'has failed, although an attempt has a result')
+      }
+      const hasDied = [...this.#deaths.keys()].some(({ name }) => name === worker)
+      if (this.#attemptsMax === 1 && runs.length === 0 && !hasDied) {
+        this.#fail(id, `has failed, although ${worker} knows that it has not started`)
+      }
     }
+  }
+
+  /** It counts only if each later attempt has ended without a result that the host could get. */
+  #checkEarlierResult({ id, runs }, number: number): void {
+    const run = runs.find((one) => one.number === number)
+    if (run?.hasThrown !== false) this.#fail(id, 'has a result that no attempt has given')
+    for (const later of runs.filter((one) => one.number > number)) {
+      if (later.hasThrown || this.#isWiped(later) || this.#wasGone(later)) continue
+      this.#fail(id, 'has the result of a superseded attempt')
+    }
+    this.seen.add('earlier result')
   }
 
   #checkRepeat(before, run): void {

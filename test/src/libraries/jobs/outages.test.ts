@@ -1,4 +1,4 @@
-/** Queues whose hosts and workers restart, stop, lose their network or have a bad disk. */
+/** Queues whose hosts and workers restart, lose their network or have a bad disk. */
 
 import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
@@ -79,6 +79,65 @@ t.test('a worker that has fallen silent gets no job', async (t) => {
   t.same(starts, ['bob a 1'])
 })
 
+t.test('a killed worker gets no job, although it is still listed', async (t) => {
+  const { simulation, add, worker, result, run, starts, office } = await openWarehouse(
+    t,
+    {},
+    picks,
+    {},
+  )
+  const ada = await worker('ada')
+  await run(2_000)
+  await worker('bob')
+  await run(2_000)
+  simulation.crash(ada, { by: 'kill' })
+  await run(100)
+  await result(await add('a'))
+  t.same([starts, office.peer(ada.uuid)?.state], [['bob a 1'], 'entered'])
+})
+
+t.test('an unrepeatable job waits for a worker that was off when it came', async (t) => {
+  const { simulation, add, worker, result, run, starts } = await openWarehouse(t, {
+    attemptsMax: 1,
+  })
+  await worker('ada')
+  await run(2_000)
+  simulation.cutPower('ada')
+  await add('a')
+  await run(100_000)
+  await worker('ada')
+  t.same([await result('a'), starts], [{ by: 'ada' }, ['ada a 1']])
+})
+
+t.test('a worker that is back after two power cuts gets its job in seconds', async (t) => {
+  const { simulation, add, worker, run, starts } = await openWarehouse(t)
+  await worker('ada', ({ signal }) => untilAborted(signal))
+  await add('a')
+  await run(2_000)
+  simulation.cutPower('ada')
+  simulation.unplug('ada')
+  await worker('ada')
+  simulation.cutPower('ada')
+  simulation.plug('ada')
+  await worker('ada')
+  await run(4_000)
+  t.same(starts, ['ada a 1', 'ada a 2'])
+})
+
+t.test('an earlier result stays hidden while the job runs, and counts if that fails', async (t) => {
+  const { simulation, add, worker, result, run, queue, until } = await openWarehouse(t)
+  await worker('ada', (_, sleep) => sleep(10_000))
+  await add('a')
+  await run(2_000)
+  simulation.unplug('ada')
+  await worker('bob', (_, sleep) => sleep(60_000).then(() => Promise.reject(new Error('jammed'))))
+  await run(70_000)
+  simulation.plug('ada')
+  await run(20_000)
+  t.has(await until(queue.get('a')), { state: 'running', worker: 'bob', result: undefined })
+  t.same(await result('a'), { by: 'ada' })
+})
+
 t.test('a saved result survives a power cut of its worker while the host is off', async (t) => {
   const { simulation, add, worker, result, run, starts, host } = await openWarehouse(t)
   await worker('ada', (_, sleep) => sleep(5_000))
@@ -107,52 +166,6 @@ t.test('neither a wall clock nor a blocked host ends a duration', async (t) => {
   simulation.setWallClock('office', 30 * 86_400_000)
   await run(5_000)
   t.same([await result('a'), starts], [{ by: 'ada' }, ['ada a 1']])
-})
-
-for (const [how, handle] of Object.entries({
-  throws: ({ signal }) => untilAborted(signal),
-  returns: ({ signal }) => untilAborted(signal).catch(() => {}),
-})) {
-  t.test(`a clean stop uses up no attempt of a handler that ${how} at the abort`, async (t) => {
-    const plain = defineQueue('picks')
-    const { add, worker, result, run, starts, until, node } = await openWarehouse(t, {}, plain)
-    const ada = await node('ada', {})
-    await until(work(ada, plain, (_, context) => starts.push('ada') && handle(context)))
-    await add('a')
-    await run(3_000)
-    await worker('bob')
-    await until(ada.stop())
-    await run(2_000)
-    t.same([starts, await result('a')], [['ada', 'bob a 2'], { by: 'bob' }])
-  })
-}
-
-t.test('a stop waits for a handler that goes on, and delivers its result', async (t) => {
-  const { simulation, add, worker, queue, run, until, office } = await openWarehouse(t)
-  const ada = await worker('ada', (_, sleep) => sleep(10_000))
-  await until(work(office, picks, () => simulation.sleep(20_000).then(() => ({ by: 'office' }))))
-  await add('a', { to: 'ada' })
-  await add('b', { to: 'office' })
-  await run(3_000)
-  await until(ada.stop())
-  t.match(await until(queue.get('a')), { state: 'done' })
-
-  await until(office.stop())
-  await until(office.start().then(() => hostQueue(office, picks)))
-  t.match(await until(queue.get('b')), { state: 'done' }, 'also on the node of the host')
-})
-
-t.test('waiting workers and clients do not delay the stop of a host', async (t) => {
-  const { simulation, add, worker, queue, run, until, office } = await openWarehouse(t)
-  const ada = await worker('ada')
-  await worker('bob')
-  await add('a', { to: 'carol' })
-  queue.result('a').catch(() => {})
-  await run(3_000)
-  const beganAt = simulation.now
-  await until(ada.stop())
-  await until(office.stop())
-  t.ok(simulation.now - beganAt < 200)
 })
 
 t.test('with attemptsMax 1, a lost job is interrupted until its result comes', async (t) => {

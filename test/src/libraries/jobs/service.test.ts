@@ -4,14 +4,20 @@ import t from 'tap'
 import { readArguments } from '../../../../protocol/descriptions/fields.ts'
 import { checkCommand } from '../../../../src/json-lines/command-schemas.ts'
 import { hostQueue, useQueue, work } from '../../../../src/libraries/jobs/index.ts'
-import { defineService, watchDescriptions } from '../../../../src/libraries/services/index.ts'
+import {
+  defineService,
+  serve,
+  use,
+  watchDescriptions,
+} from '../../../../src/libraries/services/index.ts'
+import { FAILURE_LOGS } from '../../../../src/node/warnings/log-failure.ts'
 import { TabCalls } from '../../../../web/client/tab-calls.ts'
 import { TAB_COMMANDS } from '../../../../web/server/tabs/tab-commands.ts'
 import { TabNodeCalls } from '../../../../web/server/tabs/tab-node-calls.ts'
 import { Tabs } from '../../../../web/server/tabs/tabs.ts'
 import { lyre } from '../../../support/command.ts'
 import { household } from '../../../support/rights.ts'
-import { openWarehouse, picks } from './warehouse.ts'
+import { codesOf, openWarehouse, picks, untilAborted } from './warehouse.ts'
 
 t.test('lyre call adds, lists and cancels jobs, and gets results', async (t) => {
   const { simulation, worker, office } = await openWarehouse(t)
@@ -42,7 +48,35 @@ t.test('lyre call takes the number of an order as its id', async (t) => {
   t.match((await call('picks.cancel', '17')).text, /"state":"cancelled"/)
   t.match((await call('picks.result', '17')).errors, /the job 17 .* was cancelled/)
   t.match((await call('picks.add', '{"item":"a"}', '{"id":17}')).errors, /already has a job 17/)
-  t.match((await call('picks.get', '17.5')).errors, /id has to be a string/)
+  t.match((await call('picks.add', '{"item":"a"}', '{"id":1.5}')).errors, /id has to be a string/)
+})
+
+t.test('lyre call takes an id as it was typed, whatever else it looks like', async (t) => {
+  const { simulation, add } = await openWarehouse(t)
+  const get = async (id) => (await lyre(['call', 'picks.get', id], { simulation })).text
+  const ids = ['1042', '1042.0', '1042.1', '1042.10', '1e3', 'true', 'null', '[1]']
+  for (const id of ids) await add(id)
+  for (const id of ids) t.equal(JSON.parse(await get(id)).id, id)
+  t.match(await get('"1042.10"'), /"id":"1042.10"/)
+  for (const flags of [['--all'], ['--peer', 'office']]) {
+    const { text, errors } = await lyre(['call', 'picks.get', '1042.0', ...flags], { simulation })
+    t.same([text.includes('"id":"1042.0"'), errors], [true, ''])
+  }
+})
+
+t.test('the host logs no error that it has answered a client with', async (t) => {
+  const { add, queue, until, office, shop } = await openWarehouse(t)
+  const logged = []
+  for (const node of [office, shop]) FAILURE_LOGS.set(node, ({ text }) => logged.push(text))
+  await add('a')
+  await t.rejects(until(queue.add({ item: 'other' }, { id: 'a' })), { code: 'conflict' })
+  await t.rejects(until(queue.discard('a')), { code: 'state' })
+  await t.rejects(until(queue.cancel('b')), { code: 'unknown' })
+  t.strictSame(logged, [])
+
+  serve(office, defineService('orders'), { cancel: (id) => useQueue(office, picks).cancel(id) })
+  await t.rejects(until(use(shop, defineService('orders')).cancel('b')), { code: 'unknown' })
+  t.equal(logged.length, 1, 'it is a failure if a handler of the program passes it on')
 })
 
 t.test('lyre status shows a failed job', async (t) => {
@@ -50,6 +84,21 @@ t.test('lyre status shows a failed job', async (t) => {
   await worker('ada', () => Promise.reject(new Error('jammed')))
   await t.rejects(result(await add('a')))
   t.match((await lyre(['status'], { simulation })).text, /picks has a failed job.*a: jammed/)
+})
+
+t.test('lyre status shows a hung job, also after a restart of the host', async (t) => {
+  const { simulation, worker, add, result, run, queue, until, office, host } =
+    await openWarehouse(t)
+  await worker('ada', ({ id, signal }, sleep) => (id === 'b' ? untilAborted(signal) : sleep(1_000)))
+  for (const id of ['a', 'b', 'c']) await add(id)
+  await result('a')
+  await until(office.stop())
+  const again = await host()
+  await run(65_000)
+  t.match((await lyre(['status'], { simulation })).text, /picks wait, while b on ada has shown no/)
+  await until(queue.cancel('b'))
+  await run(2_000)
+  t.strictSame(codesOf(again), [])
 })
 
 t.test('lyre pipe adds a job and gets its result', async (t) => {

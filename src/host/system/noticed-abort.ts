@@ -1,0 +1,81 @@
+// Aborts a signal, and finds out whether its user notices that. Node.js has no API for this, so
+// each doubt counts as noticed. Spec: jobs.md 5.9.
+
+import { getEventListeners } from 'node:events'
+import type { Clock } from '../host.ts'
+
+/** @returns a function that says whether any code has noticed the abort so far. */
+export function abortAndWatch(
+  controller: AbortController,
+  reason: Error,
+  clock: Pick<Clock, 'defer'>,
+): () => boolean {
+  const signals = withFollowers(controller.signal)
+  const listeners = signals.flatMap((signal) => getEventListeners(signal, 'abort'))
+  let isNoticed = !listeners.every(isOfFetch) || !areFollowersVisible()
+  const notice = (): void => {
+    isNoticed = true
+  }
+
+  // A running fetch() rejects at once, and it or its caller reads the reason.
+  let mayFetchReject = listeners.length > 0
+  clock.defer(() => {
+    mayFetchReject = false
+  })
+  // The stack comes first, because V8 reads the other two when it formats that.
+  watchReads(reason, ['stack', 'name', 'message'], notice)
+
+  controller.abort(reason)
+  for (const signal of signals) watchSignal(signal, notice)
+  return () => isNoticed || mayFetchReject
+}
+
+/** fetch() removes its listener only when the finished request is collected as garbage. */
+function isOfFetch(listener: unknown): boolean {
+  return String(listener).includes('requestFinalizer')
+}
+
+/** The results of AbortSignal.any() follow their source without a listener. */
+function withFollowers(source: AbortSignal): AbortSignal[] {
+  const key = Object.getOwnPropertySymbols(source).find(
+    ({ description }) => description === 'kDependantSignals',
+  )
+  const references: Iterable<WeakRef<AbortSignal>> = (key && Reflect.get(source, key)) ?? []
+  return [source, ...[...references].flatMap((reference) => reference.deref() ?? [])]
+}
+
+/** Tries a follower from before an abort and one from after it, because Node.js may change. */
+function areFollowersVisible(): boolean {
+  const controller = new AbortController()
+  const early = AbortSignal.any([controller.signal])
+  const isEarlyVisible = withFollowers(controller.signal).includes(early)
+
+  let isLateVisible = false
+  controller.abort(controller)
+  watchSignal(controller.signal, () => {
+    isLateVisible = true
+  })
+  AbortSignal.any([controller.signal])
+  return isEarlyVisible && isLateVisible
+}
+
+/** AbortSignal.any() reads the reason of an aborted source through a symbol. */
+function watchSignal(signal: AbortSignal, onRead: () => void): void {
+  const symbols = Object.getOwnPropertySymbols(signal)
+  const ofReason = symbols.filter((symbol) => Reflect.get(signal, symbol) === signal.reason)
+  watchReads(signal, ['aborted', 'reason', 'throwIfAborted', ...ofReason], onRead)
+}
+
+function watchReads(object: object, keys: readonly PropertyKey[], onRead: () => void): void {
+  for (const key of keys) {
+    let value: unknown = Reflect.get(object, key)
+    const get = (): unknown => {
+      onRead()
+      return value
+    }
+    const set = (next: unknown): void => {
+      value = next
+    }
+    Object.defineProperty(object, key, { get, set, configurable: true })
+  }
+}

@@ -1,0 +1,152 @@
+/** What a clean stop of a worker or a host does to jobs. */
+
+import t from 'tap'
+import { defineQueue, hostQueue, work } from '../../../../src/libraries/jobs/index.ts'
+import { noteSignal } from '../../../../src/node/node-internals.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
+import { openWarehouse, picks, untilAborted } from './warehouse.ts'
+
+const plain = defineQueue('picks')
+
+/** The worker `ada` has no state folder, and has begun the job `a`. */
+async function startJob(t, handle, settings = {}) {
+  const house = await openWarehouse(t, settings, plain)
+  const { simulation, node, until, add, queue } = house
+  const ada = await node('ada', {})
+  const warnings = []
+  ada.on('warning', (warning) => warnings.push(warning))
+  let hasBegun = false
+  const handler = (_, context) => {
+    hasBegun = true
+    return handle(context, (ms) => simulation.sleep(ms))
+  }
+  await until(work(ada, plain, handler))
+  await add('a')
+  await simulation.runUntil(() => hasBegun)
+
+  /** @returns the job after the stop, and how many seconds that has taken. */
+  const stop = async (options = {}) => {
+    const beganAt = simulation.now
+    await until(ada.stop(options))
+    const seconds = Math.round((simulation.now - beganAt) / 1_000)
+    return { ...(await until(queue.get('a'))), seconds }
+  }
+  return { ...house, ada, warnings, stop }
+}
+
+for (const [how, handle] of Object.entries({
+  throws: ({ signal }) => untilAborted(signal),
+  returns: ({ signal }) => untilAborted(signal).catch(() => {}),
+})) {
+  t.test(`a clean stop uses up no attempt of a handler that ${how} at the abort`, async (t) => {
+    const { add, worker, result, run, starts, until, node } = await openWarehouse(t, {}, plain)
+    const ada = await node('ada', {})
+    await until(work(ada, plain, (_, context) => starts.push('ada') && handle(context)))
+    await add('a')
+    await run(3_000)
+    await worker('bob')
+    await until(ada.stop())
+    await run(2_000)
+    t.same([starts, await result('a')], [['ada', 'bob a 2'], { by: 'bob' }])
+  })
+}
+
+t.test('a stop waits for a handler that goes on, and delivers its result', async (t) => {
+  const { simulation, add, worker, queue, run, until, office } = await openWarehouse(t)
+  const ada = await worker('ada', (_, sleep) => sleep(10_000))
+  await until(work(office, picks, () => simulation.sleep(20_000).then(() => ({ by: 'office' }))))
+  await add('a', { to: 'ada' })
+  await add('b', { to: 'office' })
+  await run(3_000)
+  await until(ada.stop())
+  t.match(await until(queue.get('a')), { state: 'done' })
+
+  await until(office.stop())
+  await until(office.start().then(() => hostQueue(office, picks)))
+  t.match(await until(queue.get('b')), { state: 'done' }, 'also on the node of the host')
+})
+
+t.test('waiting workers and clients do not delay the stop of a host', async (t) => {
+  const { simulation, add, worker, queue, run, until, office } = await openWarehouse(t)
+  const ada = await worker('ada')
+  await worker('bob')
+  await add('a', { to: 'carol' })
+  queue.result('a').catch(() => {})
+  await run(3_000)
+  const beganAt = simulation.now
+  await until(ada.stop())
+  await until(office.stop())
+  t.ok(simulation.now - beganAt < 200)
+})
+
+t.test('a handler that has not noticed the abort has finished its job', async (t) => {
+  const { stop } = await startJob(t, async ({ signal }, sleep) => {
+    signal.throwIfAborted()
+    await sleep(5_000)
+  })
+  t.has(await stop(), { state: 'done' })
+})
+
+t.test('a handler that first looks at its signal after the abort has given up', async (t) => {
+  const { stop } = await startJob(t, async (context, sleep) => {
+    await sleep(5_000)
+    t.ok(context.signal.aborted)
+  })
+  t.has(await stop(), { state: 'waiting' })
+})
+
+const killed = Object.assign(new Error('killed'), { signal: 'SIGTERM' })
+for (const [when, stopMs, error] of [
+  ['before its signal is aborted', 900, new Error('exit code 255')],
+  ['because its child has got the signal first', 1_100, killed],
+  ['with that as its cause', 1_100, new Error('no video', { cause: killed })],
+]) {
+  t.test(`a stop uses up no attempt of a handler that throws ${when}`, async (t) => {
+    const handle = (_, sleep) => sleep(1_000).then(() => Promise.reject(error))
+    const { run, stop, warnings } = await startJob(t, handle)
+    await run(stopMs)
+    t.has(await stop(), { state: 'waiting', attempt: 1, error: undefined })
+    t.strictSame(warnings, [])
+  })
+}
+
+t.test('a child process that is killed without a stop uses up an attempt', async (t) => {
+  const { result } = await startJob(t, () => Promise.reject(killed))
+  await t.rejects(result('a'), { code: 'failed', message: /killed$/ })
+})
+
+t.test('with attemptsMax 1, a handler that throws during a stop fails its job', async (t) => {
+  const handle = (_, sleep) => sleep(5_000).then(() => Promise.reject(killed))
+  const { stop } = await startJob(t, handle, { attemptsMax: 1 })
+  t.has(await stop(), { state: 'failed', error: { code: 'failed' } })
+})
+
+for (const [what, seconds, options, isSignalled] of [
+  ['a stop', 59, {}, false],
+  ['a stop after a signal', 59, {}, true],
+  ['a stop with lingerMs', 199, { lingerMs: 200_000 }, false],
+]) {
+  const startOnce = async (t, ms) => {
+    const house = await startJob(t, (_, sleep) => sleep(ms), { attemptsMax: 1 })
+    if (isSignalled) noteSignal(house.ada)
+    return house
+  }
+
+  t.test(`with attemptsMax 1, a job gets the whole time of ${what}`, async (t) => {
+    const { stop, warnings } = await startOnce(t, 1_000 * (seconds - 1))
+    t.has(await stop(options), { state: 'done', seconds: seconds - 1 })
+    t.strictSame(warnings, [])
+  })
+
+  t.test(`with attemptsMax 1, ${what} names the job that it abandons`, async (t) => {
+    const { stop, warnings } = await startOnce(t, 600_000)
+    t.has(await stop(options), { state: 'running', seconds })
+    t.match(warnings, wholeList([{ code: 'job-abandoned', text: /the job a of the queue picks/ }]))
+  })
+}
+
+t.test('a job that may run again does not prolong a stop', async (t) => {
+  const { stop, warnings } = await startJob(t, (_, sleep) => sleep(600_000))
+  t.has(await stop(), { state: 'running', seconds: 31 })
+  t.strictSame(warnings, [])
+})
