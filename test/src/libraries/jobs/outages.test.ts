@@ -266,17 +266,22 @@ t.test('a damaged journal is reported once, and one of a later version is refuse
   await t.rejects(host(), /a later version of Lyre has written .*: update Lyre/)
 })
 
-t.test('the journals of version 1 open', async (t) => {
-  const { simulation, until, shop } = await openWarehouse(t)
-  const samples = new URL('../../../fixtures/samples/jobs/', import.meta.url)
+/** @returns a host and a worker that are not started, with the files of a sample. */
+function createFromSample(simulation, folder) {
+  const samples = new URL(`../../../fixtures/samples/${folder}/`, import.meta.url)
   for (const file of readdirSync(samples)) {
-    const disk = simulation.disk(file.includes('.queue.') ? 'office' : 'shop')
+    const disk = simulation.disk(file.includes('.outcomes.') ? 'shop' : 'office')
     disk.writeFile(`/sample/jobs/${file}`, readFileSync(new URL(file, samples)))
   }
-  const orders = defineQueue('orders')
-  const [office, picker] = ['office', 'shop'].map((machine) =>
+  return ['office', 'shop'].map((machine) =>
     simulation.createLyre({ state: '/sample' }, { machine }),
   )
+}
+
+t.test('the journals of version 1 open', async (t) => {
+  const { simulation, until, shop } = await openWarehouse(t)
+  const orders = defineQueue('orders')
+  const [office, picker] = createFromSample(simulation, 'jobs')
   await until(office.start().then(() => hostQueue(office, orders)))
   const queue = useQueue(shop, orders)
   t.match(await until(queue.list()), [
@@ -289,4 +294,15 @@ t.test('the journals of version 1 open', async (t) => {
   await until(queue.add({ item: 'done' }, { id: 'done' }))
   await until(picker.start().then(() => work(picker, orders, () => t.fail('no job may run'))))
   t.equal(await until(queue.result('running')), 'saved')
+})
+
+t.test('a file of results, an earlier result and a former session of version 1 open', async (t) => {
+  const { simulation, until, shop } = await openWarehouse(t)
+  const shots = defineQueue('shots')
+  const [office, camera] = createFromSample(simulation, 'jobs-results')
+  await until(office.start().then(() => hostQueue(office, shots)))
+  const queue = useQueue(shop, shots)
+  t.equal(await until(queue.result('filed')), 'picture'.repeat(200))
+  await until(camera.start().then(() => work(camera, shots, () => t.fail('no job may run'))))
+  t.equal(await until(queue.result('kept', { timeoutMs: 5_000 })), 'earlier')
 })
