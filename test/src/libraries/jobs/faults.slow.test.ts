@@ -23,8 +23,8 @@ const CALM_MS = 600_000
 const RESULT_LENGTH = 2_000
 /** With this, the host has to move most results to files. */
 const SMALL_BYTES_MAX = 20_000
-/** While its disk fails, a host can neither read a file of results nor write one. */
-const DISK_FAULT = /(cannot be read|go to files).*(EIO|ENOSPC|EROFS)/
+/** While a disk fails, no journal can be opened, and no file of results be read or written. */
+const DISK_FAULT = /^EIO|(cannot be read|go to files).*(EIO|ENOSPC|EROFS)/
 
 class Run {
   readonly ledger: Ledger
@@ -103,8 +103,9 @@ class Run {
     this.#nodes.set(machine, lyre)
     const program = async () => {
       await lyre.start()
-      if (machine === 'host') await hostQueue(lyre, picks, this.#settings)
-      else if (WORKERS.includes(machine)) await this.#work(lyre, hasState)
+      const open = (call) => this.#untilAnswered(lyre, call)
+      if (machine === 'host') await open(() => hostQueue(lyre, picks, this.#settings))
+      else if (WORKERS.includes(machine)) await open(() => this.#work(lyre, hasState))
       else await this.#order(lyre)
     }
     program().catch((error) => {
@@ -117,7 +118,7 @@ class Run {
     const concurrency = lyre.name === 'ada' ? 3 : 1
     const handler = async (job, { id, attempt, signal, giveBack }) => {
       if (random.chance(0.05)) {
-        this.ledger.noteGivenBack(id)
+        this.ledger.noteGivenBack()
         giveBack(random.between(0, 3_000))
       }
       const run = this.ledger.start({ lyre, hasState, concurrency, job, id, attempt, signal })

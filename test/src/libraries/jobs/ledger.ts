@@ -40,8 +40,9 @@ export class Ledger {
     this.#jobs.get(id).hasArrived = true
   }
 
-  noteGivenBack(id: string): void {
-    this.#jobs.get(id).wasGivenBack = true
+  /** A pausing worker also gives back the jobs that have arrived, and that it has not started. */
+  noteGivenBack(): void {
+    for (const job of this.#jobs.values()) if (job.hasArrived) job.mayBeGivenBack = true
     this.seen.add('given back')
   }
 
@@ -71,7 +72,7 @@ export class Ledger {
     if (busyCount >= concurrency) this.#fail(id, `is one too many for ${lyre.name}`)
     if ((job.to ?? lyre.name) !== lyre.name) this.#fail(id, `runs on ${lyre.name}`)
     if (job.runs.length > 0) this.#checkRepeat(job.runs.at(-1), run)
-    else if (run.attempt === 1 && !job.wasGivenBack) this.#checkOrder(job)
+    else if (run.attempt === 1 && !job.mayBeGivenBack) this.#checkOrder(job)
 
     signal.addEventListener('abort', () => {
       if (!this.#isLive(run)) return
@@ -86,7 +87,9 @@ export class Ledger {
   }
 
   end(run, hasThrown: boolean): void {
-    if (this.#isLive(run)) Object.assign(run, { endedAt: this.#now(), hasThrown })
+    if (!this.#isLive(run)) return
+    Object.assign(run, { endedAt: this.#now(), hasThrown })
+    run.isStopped ||= run.lyre.state !== 'started'
   }
 
   /**
