@@ -1,5 +1,5 @@
 // Aborts a signal, and finds out whether its user notices that. Node.js has no API for this, so
-// each doubt counts as noticed. Spec: jobs.md 5.9.
+// each doubt counts as noticed. Spec: jobs.md 8.
 
 import { getEventListeners } from 'node:events'
 import type { Clock } from '../host.ts'

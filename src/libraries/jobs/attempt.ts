@@ -102,7 +102,7 @@ export class Attempt {
     return (hasGivenUp && this.#givenUp()) || (await this.#finished(result))
   }
 
-  /** The signal that stops the node also ends the handler's child process (jobs.md 5.10). */
+  /** The signal that stops the node also ends the handler's child process (jobs.md 8). */
   async #thrown(error: unknown): Promise<Outcome> {
     const { scope, onPause } = this.#place
     const { ticket, isOnce } = this.assignment

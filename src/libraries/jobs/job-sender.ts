@@ -1,6 +1,6 @@
 // Sends the jobs that a node adds to a queue, in their order and only some at a time. A call takes
 // several kilobytes, while a job that waits here takes little more than its data.
-// Spec: jobs.md 2.7 and 2.8.
+// Spec: jobs.md 8.
 
 import { Heap, type Heaped } from '../../../protocol/base/heap.ts'
 import { Queue } from '../../../protocol/base/queue.ts'

@@ -78,7 +78,7 @@ export class JobWatcher {
     this.#unasked = []
     const evenSize = Math.ceil(this.#waits.size / CALLS_MAX)
     const size = Math.min(Math.max(GROUP_SIZE, evenSize), INTERESTS_MAX)
-    // A full queue refuses only calls that wait for nothing but the ends of jobs (jobs.md 2.6).
+    // A full queue refuses only calls that wait for nothing but the ends of jobs (jobs.md 8).
     for (const isForEnd of [true, false]) {
       const kind = waits.filter(({ interest }) => (interest[1] === END_MARK) === isForEnd)
       while (kind.length > 0) void this.#ask(kind.splice(0, size))

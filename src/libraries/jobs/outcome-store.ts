@@ -1,5 +1,5 @@
 // Keeps the outcomes of a worker in its state folder until the host has them, and the names of its
-// last sessions. Spec: jobs.md 5.4 and 5.11.
+// last sessions. Spec: jobs.md 5.4 and 5.9.
 
 import {
   type OutcomeItem,

@@ -164,7 +164,7 @@ t.test('jobs.md 5.8: a pausing worker starts nothing, and keeps its running jobs
   t.same([effects(), ask().room], [['resume'], 1])
 })
 
-t.test('jobs.md 5.11: former sessions are named once, after their outcomes', async (t) => {
+t.test('jobs.md 5.9: former sessions are named once, after their outcomes', async (t) => {
   const large = { type: 'done', result: 'x'.repeat(200_000), queue: 'q' }
   const { machine, ask } = open([{ ticket: 'a', ...large }], ['before'])
   const requests = [ask(), machine.request('h', 0), ask(), ask()]

@@ -1,4 +1,4 @@
-/** Whether code has noticed the abort of its signal. Spec: jobs.md 5.9. */
+/** Whether code has noticed the abort of its signal. Spec: jobs.md 8. */
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'

@@ -15,25 +15,22 @@ const codeOf = (promise) =>
 /** Four of these fill what a client sends at a time. */
 const LARGE = 'x'.repeat(2 ** 18)
 
-t.test(
-  'jobs.md 2.7, 2.8: jobs wait in their order as long as the host confirms some',
-  async (t) => {
-    const { queue, until, simulation } = await openWarehouse(t, {}, plain, {
-      links: { bandwidthBytes: 250_000 },
-    })
-    const ids = idsUpTo(12)
-    const beganAt = simulation.now
-    await until(Promise.all(ids.map((id) => queue.add(LARGE, { id, timeoutMs: 3_000 }))))
-    t.ok(simulation.now - beganAt > 12_000)
-    await t.resolves(until(Promise.all(ids.map((id) => queue.cancel(id)))))
-    t.same(
-      (await until(queue.list())).map(({ id }) => id),
-      ids,
-    )
-  },
-)
+t.test('jobs wait in their order as long as the host confirms some', async (t) => {
+  const { queue, until, simulation } = await openWarehouse(t, {}, plain, {
+    links: { bandwidthBytes: 250_000 },
+  })
+  const ids = idsUpTo(12)
+  const beganAt = simulation.now
+  await until(Promise.all(ids.map((id) => queue.add(LARGE, { id, timeoutMs: 3_000 }))))
+  t.ok(simulation.now - beganAt > 12_000)
+  await t.resolves(until(Promise.all(ids.map((id) => queue.cancel(id)))))
+  t.same(
+    (await until(queue.list())).map(({ id }) => id),
+    ids,
+  )
+})
 
-t.test('jobs.md 2.8: each waiting job times out when the host confirms none', async (t) => {
+t.test('each waiting job times out when the host confirms none', async (t) => {
   const { queue, until, simulation, add, run } = await openWarehouse(t, {}, plain)
   await add('first')
   simulation.cutPower('office')
@@ -79,7 +76,7 @@ t.test('a job that is aborted while it waits is never sent', async (t) => {
   t.strictSame([await aborted, await until(queue.get('aborted'))], ['enough', undefined])
 })
 
-t.test('jobs.md 2.7: a call about a waiting job does not overtake it', async (t) => {
+t.test('a call about a waiting job does not overtake it', async (t) => {
   const { queue, until, worker } = await openWarehouse(t, {}, plain)
   await worker('ada')
   const adds = [...idsUpTo(6), 'a', 'b'].map((id) =>

@@ -4,7 +4,7 @@ import t from 'tap'
 import { defineQueue } from '../../../../src/libraries/jobs/index.ts'
 import { codesOf, openWarehouse } from './warehouse.ts'
 
-t.test('jobs.md 2.6: a waiting result() learns that the queue starts no job', async (t) => {
+t.test('a waiting result() learns that the queue starts no job', async (t) => {
   const house = await openWarehouse(t, { bytesMax: 30_000 }, defineQueue('shots'))
   const { add, result, queue, until, run, office, worker } = house
   let freeBytes = 0

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { defineQueue, hostQueue, work } from '../../../../src/libraries/jobs/index.ts'
-import { noteSignal } from '../../../../src/node/node-internals.ts'
+import { SIGNAL_STEPS } from '../../../../src/node/node-internals.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { openWarehouse, picks, untilAborted } from './warehouse.ts'
 
@@ -128,7 +128,7 @@ for (const [what, seconds, options, isSignalled] of [
 ]) {
   const startOnce = async (t, ms) => {
     const house = await startJob(t, (_, sleep) => sleep(ms), { attemptsMax: 1 })
-    if (isSignalled) noteSignal(house.ada)
+    if (isSignalled) SIGNAL_STEPS.noteSignal(house.ada)
     return house
   }
 
