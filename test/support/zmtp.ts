@@ -108,6 +108,7 @@ export function plain(event: KeptEvent | ZmtpEvent): string {
     case 'passed':
     case 'heartbeat-list-request':
     case 'heartbeat-list':
+    case 'stopping':
       return event.type
     case 'closed':
       return `closed ${event.error.rule}`
