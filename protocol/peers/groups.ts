@@ -77,7 +77,7 @@ export class Groups {
 
   /** Adds a peer that enters to the groups of its HELLO. */
   enter(peer: PeerRecord): void {
-    for (const group of peer.groups) this.#add(peer, group)
+    for (const group of peer.groups) if (!isLeaving(peer, group)) this.#add(peer, group)
   }
 
   /** Removes a peer that exits from all of its groups. */

@@ -452,6 +452,12 @@ t.test('a peer that stops keeps its groups until its exit (harmony.md 6.12)', as
   t.strictSame(machine.harmony.peer(uuidOf(1))?.groups, ['A'])
 })
 
+t.test('a peer that enters during its stop gets no shouts (harmony.md 6.12)', async (t) => {
+  const machine = new Machine()
+  machine.enterLyre(1, { groups: ['A', STOPPING_GROUP] })
+  t.equal(machine.harmony.peerCount('A'), 0)
+})
+
 t.test('a goodbye says how many messages the program has not got (harmony.md 6.13)', async (t) => {
   const countOf = (count) => new Writer().u64(count).finish()
   const stopping = new Machine()
