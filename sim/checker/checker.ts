@@ -33,6 +33,8 @@ export interface CheckerOptions {
   readonly nodeCount: number
   /** Whether queues are so short that peers may exceed them. */
   readonly hasShortQueues: boolean
+  /** Whether some programs never read their stream of events. */
+  readonly hasIdleReaders?: boolean
   /** Whether nodes share a WiFi channel, so that their traffic delays each other. */
   readonly hasWifi?: boolean
   /** The network of each machine. */
@@ -213,6 +215,7 @@ function conditionsOf({
   faults,
   nodeCount,
   hasShortQueues,
+  hasIdleReaders = false,
   hasWifi = false,
 }: CheckerOptions): Conditions {
   const { latencyMs, jitterMs, windowBytes, bandwidthBytes, chunkBytes, slowMs = 0 } = faults
@@ -225,6 +228,7 @@ function conditionsOf({
     losesBeacons: isSlow || loss + burstMs + reorder + damage + deaf + powerSaveMs > 0,
     isSlow,
     hasShortQueues,
+    hasIdleReaders,
     nodeCount,
   }
 }

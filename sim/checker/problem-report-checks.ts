@@ -93,6 +93,7 @@ export class ProblemChecks {
     if (count !== null || code === 'peer-restarting') return true
     const others = [...this.#nodes].filter((other) => other !== node && other.isAwake)
     if (code === 'nobody-heard') return node.sessions.size === 0
+    if (code === 'events-unhandled') return this.#conditions.hasIdleReaders
     if (code === 'peer-missing') {
       return !others.some(({ simulated }) => simulated.lyre?.name === subject)
     }

@@ -44,6 +44,8 @@ export interface Conditions {
   readonly isSlow: boolean
   /** Whether queues are so short that peers may exceed them. */
   readonly hasShortQueues: boolean
+  /** Whether some programs never read their stream of events. */
+  readonly hasIdleReaders: boolean
   readonly nodeCount: number
 }
 

@@ -417,6 +417,7 @@ class RunInProgress {
       faults,
       nodeCount: nodes,
       hasShortQueues: this.#workload.hasShortQueues,
+      hasIdleReaders: faults.readers.includes('never'),
       hasWifi: wifi !== undefined,
       networks,
       trace,
