@@ -40,8 +40,7 @@ export class SlowPrograms {
 
   /** See isExcused() in backlog-reports.ts. */
   isExcused(sender: Uuid, excusedBytes: number): boolean {
-    const peer = this.#state.peers.get(sender)
-    return peer !== undefined && isExcused(this.#state, peer, excusedBytes)
+    return isExcused(this.#state, this.#state.peers.get(sender), excusedBytes)
   }
 
   /** The program has begun to wait in drained(). */

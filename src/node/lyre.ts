@@ -383,8 +383,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @returns 1 if the message was queued. 0 if the peer is not here, or if its queue exceeded a
    *   limit such as `limits.queueBytesMax`; the peer then exits with cause `limit`.
    * @throws UsageError if no peer or several have that name, or if the content exceeds
-   *   `limits.messageBytesMax` or `messageFramesMax`; also if the program sends more in one turn of
-   *   the event loop than the queue can hold, instead of awaiting drained().
+   *   `limits.messageBytesMax` or `messageFramesMax`; also if the program sends a burst that the
+   *   queue cannot hold, instead of awaiting drained().
    */
   whisper(peer: Uuid | string | Peer, content: Content): number {
     return this.#sender.whisper(peer, content)

@@ -44,10 +44,13 @@ export function reportCaughtUp(state: PeerMachineState): void {
  */
 export function isExcused(
   state: PeerMachineState,
-  sender: PeerRecord,
+  sender: PeerRecord | undefined,
   excusedBytes: number,
 ): boolean {
   const { told } = state.slowReceivers
+  // The node has held this message back, as it does during its start, and its sender has left.
+  if (!sender?.present) return excusedBytes < (told.size + 1) * EXCUSED_BYTES_MAX
+
   const known = told.size === 0 ? undefined : told.get(sender)
   const senderCount = told.size + (known === undefined ? 1 : 0)
   if (!sender.resumable || excusedBytes >= senderCount * EXCUSED_BYTES_MAX) return false

@@ -44,6 +44,12 @@ t.test('a node that is behind honours reports too (links.md 8.2)', async (t) => 
   t.ok(machine.harmony.congested(uuidOf(1), undefined))
 })
 
+t.test('a held message is excused if its sender has left (links.md 8.3)', async (t) => {
+  const { machine, slowPrograms } = begin()
+  machine.say(-1, { type: 'goodbye' })
+  t.ok(slowPrograms.isExcused(uuidOf(1), 0))
+})
+
 t.test('a message is excused until its sender knows better (links.md 8.3 and 8.4)', async (t) => {
   const { machine, slowPrograms, tell } = begin()
   const isNextExcused = (peer, excusedBytes = 0) => {
