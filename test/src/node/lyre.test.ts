@@ -357,7 +357,7 @@ t.test('a peer that does not read exits, and its messages are dropped', async (t
   const content = new Uint8Array(2 ** 20)
   for (let index = 0; index < 20; index++) {
     count += alice.whisper(bob.uuid, content)
-    await world.advance(1)
+    await world.advance(index === 3 ? 2_000 : 1)
   }
   t.ok(count >= 11 && count <= 13, `${count} were queued`)
   t.strictSame(exits, ['limit'], 'told at once')

@@ -227,7 +227,7 @@ t.test('a node that dies while its queue overflows is missed', async (t) => {
   ada.on('warning', () => {})
   simulation.crash(bob)
   const bytes = new Uint8Array(1_000_000)
-  while (ada.whisper(bob.uuid, bytes) > 0) await simulation.run(1)
+  while (ada.whisper(bob.uuid, bytes) > 0) await simulation.run(100)
   await simulation.run(15_000)
   t.strictSame(codesOf(ada).sort(), ['peer-missing bob', 'peer-too-slow bob'])
 })

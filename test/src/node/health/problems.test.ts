@@ -178,7 +178,7 @@ t.test('a peer that is dropped for reading too slowly is a loss', async (t) => {
   nodes[0].on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
   await simulation.run(2_000)
   simulation.pause(nodes[1])
-  while (nodes[0].whisper(nodes[1].uuid, new Uint8Array(10_000)) > 0) await simulation.run(1)
+  while (nodes[0].whisper(nodes[1].uuid, new Uint8Array(10_000)) > 0) await simulation.run(100)
   simulation.resume(nodes[1])
   await simulation.run(60_000)
   t.match(

@@ -71,6 +71,8 @@ export async function linked(t, prepare = (_broker) => {}) {
   const { broker } = region
   prepare(broker)
   const ada = await region.node('house', 'ada')
+  // So the listeners of the tests get only changes.
+  ada.on('value', () => {})
   const stable = await region.node('barn', 'stable')
   stable.set('door', 'closed')
   stable.set('hay', 3)
