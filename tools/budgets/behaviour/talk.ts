@@ -53,7 +53,10 @@ export class Logbook {
   }
 
   async startCollector(): Promise<Collector> {
-    const collector = this.#field.simulation.createCollector({ level: 'info', keeps: true }, { machine: 'desk' })
+    const collector = this.#field.simulation.createCollector(
+      { level: 'info', keeps: true },
+      { machine: 'desk' },
+    )
     collector.on('starting', (node) => node.on('warning', () => {}))
     collector.on('record', ({ record }) => this.#missing.delete(record.text ?? ''))
     await collector.start()
