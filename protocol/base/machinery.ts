@@ -43,6 +43,15 @@ function partsOf(value: object): Iterable<unknown> {
   return []
 }
 
+/**
+ * Whether an object is the copy of an error, as a logger such as pino makes it. A trace has a
+ * message or several lines, unlike the name of a stack of containers.
+ */
+export function hasStackTrace(value: object): boolean {
+  const stack: unknown = Object.getOwnPropertyDescriptor(value, 'stack')?.value
+  return typeof stack === 'string' && /: |\n/.test(stack)
+}
+
 /** Applies the rule to an object that was thrown in place of an error, such as a response. */
 export function withoutMachinery(thrown: unknown): unknown {
   try {

@@ -4,7 +4,7 @@
 // Spec: log.md 4.4, and 5.10 to 5.12.
 
 import { fromUtf8 } from '../base/bytes.ts'
-import { hasMachinery } from '../base/machinery.ts'
+import { hasMachinery, hasStackTrace } from '../base/machinery.ts'
 
 /** Limits for fields: bytes of JSON, number of values, and depth (log.md 4.3). */
 export const LOG_FIELDS_BYTES_MAX = 16_384
@@ -102,7 +102,8 @@ function convert(value: unknown, source: unknown, path: Path): Part {
 
   const { parents, known } = path
   if (parents.includes(source as object)) return '[circular]'
-  const hide = (looksLikeError(value) ? path.hide?.forError?.() : undefined) ?? path.hide
+  const isOfError = isError(value) || hasStackTrace(value)
+  const hide = (isOfError ? path.hide?.forError?.() : undefined) ?? path.hide
   const contents = known.get(value) ?? contentsOf(value, hide)
   known.set(value, contents)
   if (typeof contents === 'string') return contents
@@ -124,11 +125,6 @@ function hasToJson(value: unknown): value is { toJSON(): unknown } {
 
 function isError(value: unknown): value is Error {
   return value instanceof Error || tagOf(value) === 'Error'
-}
-
-/** A logger such as pino hands over its errors as plain objects. */
-function looksLikeError(value: object): boolean {
-  return isError(value) || Object.hasOwn(value, 'stack')
 }
 
 /**

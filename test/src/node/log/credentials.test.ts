@@ -169,6 +169,11 @@ t.test('a record masks the query of an error wherever it quotes that error', asy
   t.match(recordOf(create(), 'GET /list?page=2 failed', { error }), '?page=2')
 })
 
+t.test('a field named stack does not make an error of other data', async (t) => {
+  for (const stack of ['web', 3, ['node', 'vite']])
+    t.match(recordOf(create(), 'deployed', { stack, url: 'http://pi/?tab=2' }), '?tab=2')
+})
+
 t.test('the password of a URL may have any character', async (t) => {
   for (const password of ['p@ss', 'a/b#c', 'a:b', '1234'])
     t.equal(new Credentials().maskText(`amqp://:${password}@pi/a`), 'amqp://:[hidden]@pi/a')
