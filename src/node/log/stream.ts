@@ -8,6 +8,7 @@ import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log
 import { Credentials } from '../../base/credentials.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
+import { removeHttpMachinery } from './foreign-errors.ts'
 import {
   isLevelKey,
   isNameKey,
@@ -120,6 +121,7 @@ export function logSink(
   let backpressure: StreamBackpressure | undefined
   const log = (line: Line) => {
     const { level, text, fields } = recordOf(line, messageKey, fallback)
+    removeHttpMachinery(fields)
     const has = Object.keys(fields).length > 0
     lyre.log(level ?? fallback ?? recordedLevelOf(lyre), text, has ? fields : undefined)
   }

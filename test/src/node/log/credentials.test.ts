@@ -174,6 +174,35 @@ t.test('a field named stack does not make an error of other data', async (t) => 
     t.match(recordOf(create(), 'deployed', { stack, url: 'http://pi/?tab=2' }), '?tab=2')
 })
 
+t.test("an error in a logger's JSON loses its request, and keeps its details", async (t) => {
+  const headers = { 'x-goog-api-key': 'LEAK' }
+  const details = { stack: 'Error: 401', status: 401, options: { retries: 3 } }
+  const err = {
+    ...details,
+    config: { headers, params: { appid: 'LEAK' } },
+    request: { _header: 'GET / HTTP/1.1\r\nx-goog-api-key: LEAK' },
+    response: { req: { headers } },
+  }
+  const fieldsOf = (line: object): unknown => {
+    let result: unknown
+    const take = ({ fields }) => {
+      result = fields
+    }
+    subscribe('lyre:text', take)
+    logStream(create()).write(`${JSON.stringify({ msg: 'failed', ...line })}\n`)
+    unsubscribe('lyre:text', take)
+    return result
+  }
+
+  t.same(fieldsOf({ err }), { err: details })
+  t.same(fieldsOf(err), details)
+  t.same(fieldsOf({ all: [{ stack: 'Error: 401', options: { headers } }] }), {
+    all: [{ stack: 'Error: 401' }],
+  })
+  const served = { request: { headers: { host: 'pi' } } }
+  t.same(fieldsOf(served), served)
+})
+
 t.test('the password of a URL may have any character', async (t) => {
   for (const password of ['p@ss', 'a/b#c', 'a:b', '1234'])
     t.equal(new Credentials().maskText(`amqp://:${password}@pi/a`), 'amqp://:[hidden]@pi/a')
