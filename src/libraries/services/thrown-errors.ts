@@ -3,7 +3,7 @@
 // Spec: calls.md 5.5.
 
 import { fromBase64, toBase64 } from '../../../protocol/base/base64.ts'
-import { utf8 } from '../../../protocol/base/bytes.ts'
+import { fromUtf8, utf8 } from '../../../protocol/base/bytes.ts'
 import { hasPlainFields, isCollection } from '../../../protocol/base/data-copies.ts'
 import { hasMachinery } from '../../../protocol/base/machinery.ts'
 import {
@@ -91,6 +91,7 @@ class Cleaner {
 
   #cleanObject(value: object, depth: number): unknown {
     if (isError(value)) return this.#cleanError(value)
+    if (value instanceof Uint8Array) return this.#leaf(this.#cleanBytes(value))
     if (hasCustomToJson(value)) return this.clean(() => applyToJson(value, []))
     // An instance in a field is mostly a socket or a client, but the thrown one is the message.
     if (hasPlainFields(value) || (depth === 0 && tagOf(value) === 'Object'))
@@ -101,6 +102,16 @@ class Cleaner {
     const items = this.#cleanItems([...value].slice(0, this.#bytesLeft / VALUE_BYTES))
     if (tag === 'Map') return new Map(items.filter(isPair).map((pair) => this.#maskPair(pair)))
     return tag === 'Set' ? new Set(items) : items
+  }
+
+  /** The error of execSync() has the output of its command as bytes. */
+  #cleanBytes(bytes: Uint8Array): Uint8Array {
+    const text = fromUtf8(bytes)
+    const hidden = withoutKnownSecrets(text)
+    // Binary data can look like a query by chance.
+    const masked = text.includes('\ufffd') ? hidden : this.#credentials.maskErrorText(hidden)
+    // A Buffer stays a Buffer.
+    return masked === text ? bytes : (bytes.constructor as typeof Uint8Array).from(utf8(masked))
   }
 
   #cleanError(error: Error): Error {

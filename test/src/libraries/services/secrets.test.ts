@@ -69,6 +69,24 @@ t.test('the option readable of the server covers what its handlers throw', async
   t.strictSame({ ...cause }, { parkingToken: 'A7', botToken: '[hidden]' })
 })
 
+t.test('the bytes in an error lose the secret, and binary data stays whole', async (t) => {
+  const { simulation, meter, desk } = await startPair(t)
+  const frame = Buffer.from('\xffa?b=1', 'latin1')
+  const error = Object.assign(new Error('git has failed'), {
+    output: [null, Buffer.from(`cannot read http://pi/?key=C9 with ${PASSWORD}`)],
+    latin: new Uint8Array(Buffer.from(`ü ${PASSWORD}`, 'latin1')),
+    frame,
+  })
+  const git = defineService('git')
+  serve(meter, git, { pull: () => Promise.reject(error) })
+
+  const call = use(desk, git).pull()
+  const { cause } = await simulation.runUntil(call.catch((thrown: unknown) => thrown))
+  t.equal(String(cause.output[1]), 'cannot read http://pi/?key=[hidden] with $PASSWORD')
+  t.strictSame(cause.latin, new TextEncoder().encode('\ufffd $PASSWORD'))
+  t.strictSame(cause.frame, frame)
+})
+
 t.test('an error hides a variable that the program has just loaded', async (t) => {
   const variables = {}
   hideOwnSecrets(variables)
