@@ -4,6 +4,7 @@
 import { resolve } from 'node:path'
 import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
 import { readVariable } from '../../src/node/options/flag-options.ts'
+import { savedKeyFile } from '../../src/saved-key-file.ts'
 import type { KeySettings } from './key-flags.ts'
 import type { ProcessIo } from './process-io.ts'
 
@@ -17,6 +18,24 @@ export function keyFileOf({ key }: KeySettings, { variables }: ProcessIo): strin
     throw new UsageError('this user has no home folder: choose a file with --key')
   if (!looksLikeKey(file)) return file
   throw new UsageError('LYRE_KEY_FILE has a key, but this needs a file: choose one with --key')
+}
+
+/**
+ * The error for a key file that does not exist. Under sudo, `advice` would give root a second key,
+ * and its programs would leave the network of the user.
+ */
+export function missingKeyError(
+  file: string,
+  advice: string,
+  { variables }: ProcessIo,
+): UsageError {
+  const { SUDO_USER } = variables
+  const used = file === userKeyFile(variables) ? savedKeyFile(variables) : file
+  return new UsageError(
+    used === file
+      ? `there is no key in ${file}. ${advice}`
+      : `the key in ${used} belongs to ${SUDO_USER}: run this command without sudo`,
+  )
 }
 
 /**

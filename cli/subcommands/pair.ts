@@ -37,7 +37,7 @@ import {
   withJson,
   withName,
 } from '../shared/flags.ts'
-import { keyFileOf, sealingAdvice } from '../shared/key-advice.ts'
+import { keyFileOf, missingKeyError, sealingAdvice } from '../shared/key-advice.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import { withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
@@ -207,9 +207,8 @@ async function offer(
   const { key, wait: forMs = MEMBER_WAIT_MS } = settings
   if (!looksLikeKey(key) && readNetworkKey(key) === undefined) {
     const command = ownCommand()
-    throw new UsageError(
-      `there is no key in ${key}. Make one with ${command} secure, or get that of another machine with ${command} pair --join`,
-    )
+    const advice = `Make one with ${command} secure, or get that of another machine with ${command} pair --join`
+    throw missingKeyError(key, advice, io)
   }
 
   const endsAt = network.now + forMs

@@ -11,7 +11,7 @@ import {
   UsageError,
 } from '../../src/index.ts'
 import { formatDuration, parseDuration, withJson } from '../shared/flags.ts'
-import { keyFileOf, sealingAdvice } from '../shared/key-advice.ts'
+import { keyFileOf, missingKeyError, sealingAdvice } from '../shared/key-advice.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
@@ -91,9 +91,8 @@ function replace(settings: RotateSettings, io: ProcessIo): Promise<number> {
   return perform(settings, io, async ({ print, printJson, signal }) => {
     const file = keyFileOf(settings, io)
     const former = readNetworkKey(file)
-    if (former === undefined) {
-      throw new UsageError(`there is no key in ${file}: create one with ${ownCommand()} secure`)
-    }
+    if (former === undefined)
+      throw missingKeyError(file, `Create one with ${ownCommand()} secure`, io)
     const graceMs = settings.now ? 0 : (settings.grace ?? (await askForGrace(io, signal)))
     const key = await replaceNetworkKey(former, { acceptFormerMs: graceMs })
     saveNetworkKey(file, key)

@@ -81,6 +81,19 @@ t.test('the command takes the key of the user too', async (t) => {
   t.match(errors, `sealed, with the key in ${file}`)
 })
 
+t.test('the command does not advise a second key beside that of the user', async (t) => {
+  const file = underSudo(t)
+  saveNetworkKey(file, KEY)
+  for (const words of [
+    ['pair', '--interface', '127.0.0.1', '--port', String(await freePort())],
+    ['secure', 'rotate', '--now'],
+  ]) {
+    const { code, errors } = await command(words, { variables: process.env })
+    t.equal(code, 2)
+    t.match(errors, `the key in ${file} belongs to pi: run this command without sudo`)
+  }
+})
+
 t.test('an expired key stays in the file of the user', async (t) => {
   const file = underSudo(t)
   const rotated = succeed(await systemHost.ciphers(), KEY, 1_000)
