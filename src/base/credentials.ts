@@ -51,8 +51,8 @@ const URL_PASSWORD = /(:\/\/[^\s/:"[]{0,256}:)(?!\d*[/?#])([^\s"]{1,512}?)(?=@(?
 const QUOTED = String.raw`"[^]*?(?:(?<!\\)"|$)|'[^]*?(?:(?<!\\)'|$)`
 /** Node.js prints a string with line feeds as a sum of strings. */
 const STRING = String.raw`(?:${QUOTED})(?: \+\s+(?:${QUOTED}))*`
-/** What precedes a key in an object, which may arrive line by line. */
-const BEFORE_KEY = String.raw`["']|[{,]\s{0,64}|(?:^|\n) {1,64}`
+/** What precedes a key in an object, which may arrive line by line, or as a diff of `assert`. */
+const BEFORE_KEY = String.raw`["']|[{,]\s{0,64}|(?:^|\n)(?:[-+] )? {1,64}`
 const PARAMETER = String.raw`[^\s&;"'\\]+`
 
 /** A way in which a text can have a field. The parts are regular expressions. */

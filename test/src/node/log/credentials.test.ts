@@ -203,6 +203,12 @@ t.test("an error in a logger's JSON loses its request, and keeps its details", a
   t.same(fieldsOf(served), served)
 })
 
+t.test('the difference that a failed assertion prints has no credential', async (t) => {
+  const text = (value) =>
+    `  {\n+   password: '${value}',\n-   password: '${value}',\n    id: 1\n  }`
+  t.equal(new Credentials().maskText(text('LEAK')), text('[hidden]'))
+})
+
 t.test('the password of a URL may have any character', async (t) => {
   for (const password of ['p@ss', 'a/b#c', 'a:b', '1234'])
     t.equal(new Credentials().maskText(`amqp://:${password}@pi/a`), 'amqp://:[hidden]@pi/a')
