@@ -126,6 +126,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     scope.addMetrics(() => base.reports.samples(this.status()))
     base.reports.isPinned = () => base.store.isPinned
     base.reports.describeFull = () => this.#backlogWatch.describeFull()
+    // The program's own handler of a signal may exit the process before the stop closes the store.
+    scope.onStop('call', () => void base.store.endBuffering())
     scope.onStop('call', () => this.#finishReading())
     scope.onStop('exit', ({ usageWarnings: mistakes }) => mistakes.push(...this.#unfetched()))
     // Ignore a failure here, because close() or the node's stop hook reports it.

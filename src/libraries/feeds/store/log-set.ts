@@ -31,7 +31,8 @@ export interface LogSetContext
   extends LogContext,
     Pick<StoreOptions, 'readOf' | 'knowsReader' | 'isUnvisited' | 'origins'> {
   readonly feed: string
-  readonly syncMs: number
+  /** `Store.endBuffering()` sets it to 0. */
+  syncMs: number
   readonly drawName: () => string
 }
 

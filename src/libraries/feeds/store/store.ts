@@ -251,6 +251,13 @@ class FileStore implements Store {
     await this.#sync()
   }
 
+  endBuffering(): void {
+    if (this.#context.syncMs === 0 || this.#closed !== undefined) return
+    this.#context.syncMs = 0
+    this.#syncTimer.clear()
+    this.#syncLater()
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#close()
     return this.#closed

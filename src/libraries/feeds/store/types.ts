@@ -182,6 +182,8 @@ export interface Store {
   journalNames(): Promise<string[]>
   /** Resolves when all earlier entries and states are synced. */
   sync(): Promise<void>
+  /** Syncs what waits for `syncMs`, and each later entry at once. A failure goes to `onProblem`. */
+  endBuffering(): void
   /** Finishes what was begun, syncs, and closes all files. Later calls of the store reject. */
   close(): Promise<void>
 }

@@ -7,6 +7,7 @@ import {
   listFeeds,
   openFeed,
 } from '../../../../src/libraries/feeds/index.ts'
+import { SIGNAL_STEPS } from '../../../../src/node/node-internals.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm, metric, numbers } from './farm.ts'
 
@@ -167,6 +168,23 @@ t.test('a node that stops closes its feed, and opens it again', async (t) => {
   await logger.has(3)
   t.same(logger.values, [1, 2, 3])
   t.same(sensor.warnings, [])
+})
+
+t.test('entries wait for syncMs no longer once a stop has begun', async (t) => {
+  for (const lastValues of [[], [3]]) {
+    const farm = new Farm()
+    const sensor = await farm.open('sensor', { syncMs: 30_000 })
+    await sensor.appendEach([1, 2])
+    // The program's own handler of a signal keeps the feed open, and then exits the process.
+    void SIGNAL_STEPS.stopAfterSignal(sensor.lyre, new Promise(() => {}))
+    await farm.run(500)
+    await sensor.appendEach(lastValues)
+    sensor.cut()
+
+    const reader = await farm.reader('sensor')
+    await farm.run(1_000)
+    t.same(reader.values, [1, 2, ...lastValues])
+  }
 })
 
 t.test('read() ends with its signal, and a handler can close its feed', async (t) => {
