@@ -57,6 +57,19 @@ for (const [form, handler] of Object.entries({
   })
 }
 
+t.test('hooks run if the handler exits the process', NEEDS_SIGNALS, async (t) => {
+  const { ended } = await runBesidePump(
+    t,
+    `await pump.set('on')
+    lyre.beforeStop(() => void lyre.shout('PUMP', 'hook'))
+    lyre.beforeStop(() => pump.set('off'))
+    process.on('SIGTERM', () => {})
+    lyre.on('stop', () => process.exit(0))`,
+  )
+  const { code, got, errors } = await ended()
+  t.same([code, got.slice(0, 3), errors], [0, ['on', 'hook', 'off'], ''])
+})
+
 t.test('the event stop does not wait for the handler', NEEDS_SIGNALS, async (t) => {
   const { ended } = await runBesidePump(
     t,

@@ -159,7 +159,7 @@ export class Shutdown {
     if (!haveEnded()) await this.#waitUntil(haveEnded, deadlines.brief(GRACE_SHARE))
     graceEnd.abort(STOPPED)
     const handlersEnd = haveEnded() ? undefined : this.#letHandlersReturn(running, hurry)
-    if (this.#run.isCleaningUp) await this.#letProgramCleanUp(handlersEnd)
+    if (this.#run.isCleaningUp) await this.#letProgramCleanUp(handlersEnd, () => callHooks('flush'))
     callHooks('flush')
     if (handlersEnd !== undefined) await handlersEnd
     const jobs = [...this.#run.tasksOf('unrepeatable')].flatMap((task) => task() ?? [])
@@ -182,12 +182,21 @@ export class Shutdown {
   /**
    * The program's own handler of a signal may use the node and its libraries, but the event `stop`
    * does not wait for it.
+   * @param callHooks is called if the process exits meanwhile, as many handlers make it do.
    */
-  async #letProgramCleanUp(handlersEnd: Promise<void> | undefined): Promise<void> {
+  async #letProgramCleanUp(
+    handlersEnd: Promise<void> | undefined,
+    callHooks: () => void,
+  ): Promise<void> {
     const run = this.#run
     const deadlines = this.#deadlines
+    const leaveExit = run.onStop('exit', () => {
+      leaveExit()
+      callHooks()
+    })
     void Promise.resolve(handlersEnd).then(() => run.isCleaningUp && this.#announce())
     await this.#waitUntil(() => !run.isCleaningUp, { signal: deadlines.signal, timeoutMs: NEVER })
+    leaveExit()
     if (run.isAnnounced) this.#endWaitsForPeers()
     deadlines.restart()
   }
