@@ -55,6 +55,10 @@ export class Waiters {
     this.#woke = woke
   }
 
+  get pendingCount(): number {
+    return this.#waiters.size
+  }
+
   /**
    * Resolves when `poll` returns anything but undefined. `poll` is called now and at each settle().
    * @throws UsageError if the timeout or the signal is wrong, the signal's reason, or after the

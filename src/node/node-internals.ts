@@ -60,9 +60,11 @@ function stopAfterSignal(
   return stopped
 }
 
-/** Whether the program awaits the result of a call. */
+/** Whether the program of a stopping node waits for peers, as in a call or in synced(). */
 function awaitsResult(lyre: object): boolean {
-  return [...INTERNALS.require(lyre).resultWaits].some((isWaiting) => isWaiting())
+  const { core, resultWaits } = INTERNALS.require(lyre)
+  // One wait is that of the stop itself.
+  return core.waiters.pendingCount > 1 || [...resultWaits].some((isWaiting) => isWaiting())
 }
 
 /** Something that a stop waits for has happened outside of the node's events. */

@@ -57,6 +57,45 @@ for (const [form, handler] of Object.entries({
   })
 }
 
+for (const [form, handler] of Object.entries({
+  'a handler': '() => {}',
+  'an async handler': `async () => { await pump.set('off') }`,
+})) {
+  t.test(`the process ends as soon as ${form} has nothing left`, NEEDS_SIGNALS, async (t) => {
+    const { ended } = await runBesidePump(
+      t,
+      `process.on('SIGTERM', ${handler})
+      process.on('SIGTERM', () => setTimeout(console.error, 4_900, 'it has used up its time').unref())`,
+    )
+    t.match(await ended(), { code: 'SIGTERM', errors: /^$/ })
+  })
+}
+
+t.test(
+  'a program goes on after a signal while it waits for its peers',
+  NEEDS_SIGNALS,
+  async (t) => {
+    const { ended } = await runBesidePump(
+      t,
+      `const { openFeed } = await import('lyre/feeds')
+    const { openMap } = await import('lyre/maps')
+    const feed = await openFeed(lyre, 'sales', { memory: true })
+    const map = await openMap(lyre, 'settings', { memory: true })
+    const limit = { timeoutMs: 300 }
+    const cleanUp = async () => {
+      await lyre.synced()
+      await pump.set('synced')
+      await feed.delivered(await feed.append(1, { to: 'till' }), limit).catch(() => {})
+      await pump.set('feed')
+      await map.synced({ nodes: ['till'], ...limit }).catch(() => {})
+      await pump.set('map')
+    }
+    process.on('SIGTERM', () => setTimeout(cleanUp, 100))`,
+    )
+    t.same((await ended()).got, ['synced', 'feed', 'map', 'goodbye'])
+  },
+)
+
 t.test('hooks run if the handler exits the process', NEEDS_SIGNALS, async (t) => {
   const { ended } = await runBesidePump(
     t,

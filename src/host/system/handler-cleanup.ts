@@ -39,7 +39,7 @@ export class HandlerCleanup {
   /**
    * Call it right after the handlers of the program have returned.
    * @param loosen keeps the nodes from holding the process, until its result is called.
-   * @param awaitsResult whether the program awaits the result of a call.
+   * @param awaitsResult whether the program waits for peers, as in a call or in synced().
    */
   follow(own: CleaningProcess, loosen: () => () => void, awaitsResult: () => boolean): void {
     this.#stopCollecting?.()

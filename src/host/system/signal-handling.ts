@@ -22,7 +22,7 @@ interface NodeInsides {
   noteSignal(node: ProgramNode): void
   /** @param cleanup resolves when the program's own handler needs the node no longer. */
   stopAfterSignal(node: ProgramNode, cleanup: Promise<void> | undefined): Promise<void>
-  /** Whether the program awaits the result of a call. */
+  /** Whether the program waits for peers, as in a call or in synced(). */
   awaitsResult(node: ProgramNode): boolean
   /** Keeps all nodes from holding the process, until its result is called. */
   loosenHandles(): () => void
@@ -208,19 +208,23 @@ class ProcessSignals {
     }
 
     // The program's handlers run first, so that a stop() of theirs counts with its options.
-    void Promise.resolve().then(() => this.#stop(cleanup, CLEANUP_MS))
+    void Promise.resolve().then(() => this.#followHandler(cleanup))
     const cleanup = new HandlerCleanup()
+  }
+
+  /** It is not async, because its own promise would count as work of the handler. */
+  #followHandler(cleanup: HandlerCleanup): void {
+    const nodes = [...this.#nodes]
+    const [first] = nodes
+    const awaitsResult = (): boolean => nodes.some(([node, insides]) => insides.awaitsResult(node))
+    cleanup.follow(this.#own, () => first?.[1].loosenHandles() ?? (() => {}), awaitsResult)
+    this.#cutOff = describeCutOff(first?.[0].name ?? 'lyre', this.#signal)
+    void this.#stop(cleanup, CLEANUP_MS)
   }
 
   /** @param exitMs how long the process gets after the stop. */
   async #stop(cleanup: HandlerCleanup | undefined, exitMs: number): Promise<void> {
     const nodes = [...this.#nodes]
-    const [first] = nodes
-    const awaitsResult = (): boolean => nodes.some(([node, insides]) => insides.awaitsResult(node))
-    cleanup?.follow(this.#own, () => first?.[1].loosenHandles() ?? (() => {}), awaitsResult)
-    if (cleanup !== undefined)
-      this.#cutOff = describeCutOff(first?.[0].name ?? 'lyre', this.#signal)
-
     const explanation = setTimeout(() => this.#explainWait(), EXPLAIN_MS).unref()
     const stops = nodes.map(([node, insides]) => insides.stopAfterSignal(node, cleanup?.ended))
     await Promise.allSettled(stops)

@@ -8,6 +8,7 @@ import type { SavedPosition } from '../../../protocol/feeds/saved-state.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { RunningWork } from '../kit.ts'
 import {
+  addResultWait,
   type CallSite,
   ClosableEmitter,
   captureSite,
@@ -130,6 +131,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     scope.onStop('call', () => void base.store.endBuffering())
     scope.onStop('call', () => this.#finishReading())
     scope.onStop('exit', ({ usageWarnings: mistakes }) => mistakes.push(...this.#unfetched()))
+    scope.own(addResultWait(scope.lyre, () => this.#waiters.pendingCount > 0))
     // Ignore a failure here, because close() or the node's stop hook reports it.
     scope.own(() => {
       const ending = this.#end().catch(() => {})

@@ -6,6 +6,7 @@ import type { TableEvent } from '../../../protocol/maps/entry-table.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import {
+  addResultWait,
   awaitAnswers,
   ClosableEmitter,
   doubtOf,
@@ -117,6 +118,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
       this.#waiters.reject(`the map ${name} was closed before other nodes answered`)
       return this.#writes.idle()
     })
+    scope.own(addResultWait(lyre, () => this.#waiters.pendingCount > 0))
     // Half of the time is left for the disk.
     scope.beforeStop(({ timeoutMs }) => this.#finishWrites(timeoutMs / 2))
     scope.onStop('share', () => (scope.signal.aborted ? [] : this.#writes.share()))
