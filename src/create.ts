@@ -56,8 +56,8 @@ export function createLyre(options: LyreOptions = {}): Lyre {
  * - It prints warnings to standard error, unless the program has a handler for `warning`.
  * - SIGINT and SIGTERM stop the node, and so does SIGHUP unless the program handles it. A handler
  *   of the program can use the node until it calls stop(), or for five seconds. The process then
- *   has two more seconds, or ten with such a handler, and ends by the signal. A second signal ends
- *   it at once. With `handleSignals: false`, the program owns the shutdown instead.
+ *   has two more seconds, or ten in all with such a handler, and ends by the signal. A second
+ *   signal ends it at once. With `handleSignals: false`, the program owns the shutdown instead.
  *
  * Add handlers of messages before the next `await`, so that they miss none.
  * @throws UsageError if an option or a variable is wrong; the errors of start().

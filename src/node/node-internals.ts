@@ -47,17 +47,19 @@ function noteSignal(lyre: object): void {
 /**
  * Stops a node after a signal.
  * @param cleanup resolves when the program's own handler needs the node no longer.
+ * @returns for how many milliseconds the handler could use the node.
  */
-function stopAfterSignal(
+async function stopAfterSignal(
   lyre: { stop(): Promise<void> },
   cleanup: Promise<void> | undefined,
-): Promise<void> {
+): Promise<number> {
   const run = lifecycleOf(lyre).latest
   // The handler has called stop() itself, or a stop was under way.
   const mayCleanUp = run.linger === undefined
   const stopped = lyre.stop()
   if (cleanup !== undefined && mayCleanUp) run.awaitCleanup(cleanup)
-  return stopped
+  await stopped
+  return run.cleanupMs
 }
 
 /** Whether the program of a stopping node waits for peers, as in a call or in synced(). */

@@ -20,8 +20,11 @@ interface NodeInsides {
   listen(type: 'start' | 'stop' | 'late-work', listener: () => void): unknown
   /** Tells a node that its next stop follows a signal. */
   noteSignal(node: ProgramNode): void
-  /** @param cleanup resolves when the program's own handler needs the node no longer. */
-  stopAfterSignal(node: ProgramNode, cleanup: Promise<void> | undefined): Promise<void>
+  /**
+   * @param cleanup resolves when the program's own handler needs the node no longer.
+   * @returns for how many milliseconds the handler could use the node.
+   */
+  stopAfterSignal(node: ProgramNode, cleanup: Promise<void> | undefined): Promise<number>
   /** Whether the program waits for peers, as in a call or in synced(). */
   awaitsResult(node: ProgramNode): boolean
   /** Keeps all nodes from holding the process, until its result is called. */
@@ -222,19 +225,19 @@ class ProcessSignals {
     void this.#stop(cleanup, CLEANUP_MS)
   }
 
-  /** @param exitMs how long the process gets after the stop. */
+  /** @param exitMs how long the process gets after the stop, less what its handler has used. */
   async #stop(cleanup: HandlerCleanup | undefined, exitMs: number): Promise<void> {
     const nodes = [...this.#nodes]
     const explanation = setTimeout(() => this.#explainWait(), EXPLAIN_MS).unref()
     const stops = nodes.map(([node, insides]) => insides.stopAfterSignal(node, cleanup?.ended))
-    await Promise.allSettled(stops)
+    const usedMs = Math.max(0, ...(await Promise.all(stops.map((stop) => stop.catch(() => 0)))))
     clearTimeout(explanation)
     cleanup?.end()
 
     this.#endWhenIdle()
     // This timer fires only if something else keeps the process alive, such as an interval of the
     // program.
-    setTimeout(() => this.#exit(), exitMs).unref()
+    setTimeout(() => this.#exit(), Math.max(0, exitMs - usedMs)).unref()
   }
 
   /**

@@ -40,11 +40,14 @@ export class Run {
   isOverdue = false
   /** Whether the program's own handler of a signal may still use the node. */
   isCleaningUp = false
+  /** How long that has lasted, once it is over. */
+  cleanupMs = 0
   readonly #tasks: StopTasks
   readonly #clock: Clock
   readonly #waiters: Waiters
   readonly #stopCall = new AbortController()
   #signalTimer: Timer | undefined
+  #cleanupBeganAt = 0
 
   constructor(tasks: StopTasks, clock: Clock, waiters: Waiters) {
     this.#tasks = tasks
@@ -99,10 +102,12 @@ export class Run {
   /** The stop waits for this promise, or until the program calls stop() itself. */
   awaitCleanup(cleanup: Promise<void>): void {
     this.isCleaningUp = true
+    this.#cleanupBeganAt = this.#clock.now()
     void cleanup.then(() => this.endCleanup())
   }
 
   endCleanup(): void {
+    if (this.isCleaningUp) this.cleanupMs = this.#clock.now() - this.#cleanupBeganAt
     this.isCleaningUp = false
     this.#waiters.settle()
   }

@@ -132,6 +132,31 @@ t.test('Lyre says when it ends a process that has its own handler of the signal'
 })
 
 t.test(
+  'the time in which a handler has used the node counts towards its ten seconds',
+  async (t) => {
+    const secondsAfter = async (handler) => {
+      const main = `${START}; const lyre = await startLyre({ searchMs: 0 }); ${IDLE}
+    let at; process.on('SIGTERM', () => { at = Date.now(); ${handler} })
+    process.on('exit', () => console.log(Math.round((Date.now() - at) / 1_000)))`
+      const lines = []
+      await play(
+        ({ program, always }) => {
+          const { copies } = program('ada', writeProject(t, main))
+          always('nothing', () => true)
+          setTimeout(() => copies[0].kill('SIGTERM'), 1_000)
+        },
+        [],
+        { watch: { output: ({ text }) => lines.push(text) }, calmMs: 25_000 },
+      )
+      return lines.find((line) => /^\d+$/.test(line))
+    }
+    t.equal(await secondsAfter(''), '10')
+    const round = 'lyre.every(1, () => new Promise((resolve) => setTimeout(resolve, 7_000)))'
+    t.equal(await secondsAfter(`${round}; setTimeout(() => lyre.stop())`), '17', 'a long stop')
+  },
+)
+
+t.test(
   'a signal reaches its listeners, stops the node of startLyre(), or ends the process',
   async (t) => {
     const file = writeProject(
