@@ -27,6 +27,7 @@ const VALUES =
 /** These take a list also on the command line. */
 const LISTS = [
   '--optional',
+  '--allow-absent',
   '--role',
   '--node',
   '--without',
