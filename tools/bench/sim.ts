@@ -181,7 +181,7 @@ class Crowd {
 
 /** The cheapest possible checker, which gets all events. */
 function count(
-  counts: Record<Exclude<keyof HistoryObserver, 'disk' | 'powerCut'>, number>,
+  counts: Record<Exclude<keyof HistoryObserver, 'disk' | 'powerCut' | 'getsValueWhispers'>, number>,
 ): HistoryObserver {
   return {
     datagram: () => void counts.datagram++,

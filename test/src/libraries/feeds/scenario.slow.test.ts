@@ -24,7 +24,9 @@ t.test('the scenario fails if the files of a feed are not synced', async (t) => 
   const carelessly = (main) => (context) => {
     const open = context.disk.open.bind(context.disk)
     const unsynced = { sync: async () => {}, datasync: async () => {} }
-    context.disk.open = async (...args) => Object.assign(await open(...args), unsynced)
+    // A feed that has lost its limits would fail for another reason.
+    context.disk.open = async (path, ...rest) =>
+      Object.assign(await open(path, ...rest), path.includes('/settings') ? {} : unsynced)
     return main(context)
   }
   const careless = scenario(
