@@ -25,9 +25,35 @@ export function abortAndWatch(
   // The stack comes first, because V8 reads the other two when it formats that.
   watchReads(reason, ['stack', 'name', 'message'], notice)
 
-  controller.abort(reason)
+  const mayHideRead = mayFetchReject && !isNoticed && hidesLateReads()
+  if (mayHideRead) abortAndWatchRejections(controller, reason, notice)
+  else controller.abort(reason)
   for (const signal of signals) watchSignal(signal, notice)
   return () => isNoticed || mayFetchReject
+}
+
+/**
+ * Before undici 7.22, reading the body of an aborted response throws a new error in place of the
+ * reason, so that read cannot be seen.
+ */
+function hidesLateReads(): boolean {
+  const { undici = '' } = process.versions
+  const [major = 0, minor = 0] = undici.split('.').map(Number)
+  return major < 7 || (major === 7 && minor < 22)
+}
+
+/** The stream of an unread body rejects a promise when the abort breaks it. */
+function abortAndWatchRejections(
+  controller: AbortController,
+  reason: Error,
+  onRejected: () => void,
+): void {
+  const { promiseHooks } = process.getBuiltinModule('node:v8')
+  const settled: Promise<unknown>[] = []
+  const unhook = promiseHooks.onSettled((promise) => settled.push(promise))
+  controller.abort(reason)
+  unhook()
+  for (const promise of settled) promise.catch((error) => error === reason && onRejected())
 }
 
 /** fetch() removes its listener only when the finished request is collected as garbage. */

@@ -11,6 +11,18 @@ const download = (signal) => fetch('data:,page', { signal }).then((response) => 
 const hang = (signal) =>
   fetch('http://127.0.0.1/', { signal, dispatcher: { dispatch: () => true } })
 
+/** Its whole response arrives at once. */
+function post(signal) {
+  const dispatch = (_, handler) => {
+    handler.onConnect(ignore)
+    handler.onHeaders(200, [], ignore, 'OK')
+    handler.onData(Buffer.from('sent'))
+    handler.onComplete([])
+  }
+  const request = { method: 'POST', body: 'mail', signal, dispatcher: { dispatch } }
+  return fetch('http://127.0.0.1/', request)
+}
+
 /** @param use gets the signal, and a promise that resolves a turn after the abort. */
 async function isNoticed(use) {
   const controller = new AbortController()
@@ -36,6 +48,10 @@ const UNNOTICED = {
   },
   'has finished a wait with it': (signal, later) => nextTurn(0, { signal }).then(() => later),
   'has finished a fetch() with it': (signal, later) => download(signal).then(() => later),
+  'has read the response to a POST': async (signal, later) => {
+    await (await post(signal)).text()
+    await later
+  },
   'has finished a fetch() with a follower': (signal, later) =>
     download(follow(signal)).then(() => later),
   'has removed its listener': (signal, later) => {
@@ -71,6 +87,11 @@ const NOTICED = {
   'returns when its fetch() fails': (signal) => hang(signal).catch(ignore),
   'cleans up when its fetch() is aborted': (signal, later) =>
     hang(signal).catch(({ name }) => name && later),
+  'reads the body of a response too late': async (signal, later) => {
+    const response = await post(signal)
+    await later
+    await response.text().catch(({ name }) => name)
+  },
 }
 
 for (const [what, use] of Object.entries(UNNOTICED)) {
