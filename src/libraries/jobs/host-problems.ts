@@ -94,7 +94,7 @@ export class HostProblems {
     const hung = this.#machine.hungJobs().map(({ id, worker }) => `${id} on ${worker}`)
     const time = formatCompactAge(overdueMsOf(this.#machine.usualMs))
     const jobs = sanitize(listNames(hung), SHOWN_LENGTH_MAX)
-    const text = `jobs of the queue ${this.#name} wait, while ${jobs} ${hung.length === 1 ? 'has' : 'have'} shown no progress for over ${time}: cancel a job that hangs or restart its worker, and let a long one call progress()`
+    const text = `jobs of the queue ${this.#name} wait, while ${jobs} ${hung.length === 1 ? 'has' : 'have'} shown no progress for over ${time}: restart the worker of a job that hangs, and let a long job call progress()`
     this.#report('job-hung', hung.length === 0 ? undefined : text)
   }
 
