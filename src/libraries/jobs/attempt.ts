@@ -123,7 +123,9 @@ export class Attempt {
     if (this.#hasEnded) throw new UsageError('giveBack() comes too late: its handler has ended')
     this.#isGivenBack = true
     this.#place.onPause(pauseMs)
-    throw new Error('the handler has given its job back')
+    throw new Error(
+      'the handler has given its job back. giveBack() throws this error to end the handler, so call it there and not in a callback',
+    )
   }
 
   async #finished(value: unknown): Promise<Outcome> {

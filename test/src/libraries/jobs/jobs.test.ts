@@ -151,7 +151,7 @@ t.test('a job stays given back if its handler catches that, and goes to another'
   let late = (_: number) => {}
   await worker('ada', ({ giveBack }) => {
     t.throws(() => giveBack(), /pauseMs of giveBack\(\) has to be a number/)
-    t.throws(() => giveBack(60_000), /has given its job back/)
+    t.throws(() => giveBack(60_000), /has given its job back.*not in a callback/)
     late = giveBack
   })
   await add('a')
