@@ -114,6 +114,11 @@ export class Congestion {
     }
   }
 
+  /** Call it for each message of the program. */
+  handleSent(content: Frames): void {
+    this.#circles.handleSent(content)
+  }
+
   /** A message of the program has to wait, and all queues were empty before. */
   handleFirstWaiting(): void {
     if (!this.#isInTurn) this.#beginTurn([])

@@ -1,15 +1,20 @@
 // Breaks a circle of programs whose readers each wait in drained() for the next one. A node cannot
-// see which of its program's waits holds a reader up. So it lets them through one at a time, and
-// then gives the reader as many passes for each message as it has needed.
+// see which of its program's waits holds a reader up. So it lets them through in turn, and then
+// gives the reader as many passes for each message as it has needed.
 // Spec: links.md 8.5 and 8.6.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Receivers, SlowPrograms } from '../../../protocol/peers/slow-programs.ts'
+import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Clock, Timer } from '../../host/host.ts'
-import type { Backlog } from './backlog.ts'
+import { type Backlog, bytesOfContent } from './backlog.ts'
 
 /** A reader stands still if it needs this much longer than for its last message. */
 const STANDSTILL_MS = 1_000
+/** In one standstill, the program may send a quarter of what a receiver excuses without a pause. */
+const ALLOWANCE_BYTES = 16_777_216
+/** A small message takes more memory at its receiver than its content does. */
+const MESSAGE_BYTES = 1_024
 
 export interface CirclesNode {
   readonly clock: Clock
@@ -53,6 +58,8 @@ export class Circles {
   /** The waits that have yet to get their turn in this standstill. */
   #due: DrainWait[] = []
   #nextTurnsAt = -NEVER
+  /** While some is left, a new wait gets its turn too. Undefined before the first turns. */
+  #allowanceBytes: number | undefined
 
   constructor(node: CirclesNode) {
     this.#node = node
@@ -74,7 +81,9 @@ export class Circles {
     const now = this.#node.clock.now()
     if (!this.#hasWaitEnded) reader.paceMs = now - reader.tookAt
     reader.tookAt = now
-    reader.passesNeeded = Math.max(reader.passesNeeded, reader.passCount)
+    // It grows in steps, because the passes of one standstill may have gone to another loop.
+    const passCount = Math.min(reader.passCount, 2 * reader.passesNeeded + 2)
+    reader.passesNeeded = Math.max(reader.passesNeeded, passCount)
     reader.passCount = 0
     this.#handleMove()
   }
@@ -90,9 +99,14 @@ export class Circles {
     if (this.#readers.size === 0) return wait
 
     const hasPass = [...this.#readers.values()].some((one) => one.passCount < one.passesNeeded)
-    if (hasPass && node.slowPrograms().isInCircle(wait)) this.#letPass([wait])
-    // The last wait that had its turn is back, so it has not held the reader up.
-    else this.#letPass(this.#due.splice(0, 1))
+    const isInCircle = node.slowPrograms().isInCircle(wait)
+    if (hasPass && isInCircle) this.#letPass([wait])
+    else {
+      // The last wait that had its turn is back. It has not held the reader up, or the reader sends
+      // several messages for one.
+      if (isInCircle && this.#allowanceBytes) this.#due.push(wait)
+      this.#letPass(this.#due.splice(0, 1))
+    }
     if (this.#waits.size === 1) this.#arm()
     return wait
   }
@@ -101,6 +115,13 @@ export class Circles {
     this.#waits.delete(wait)
     this.#hasWaitEnded = true
     if (this.#waits.size === 0) this.#timer?.set(NEVER)
+  }
+
+  /** Call it for each message of the program. */
+  handleSent(content: Frames): void {
+    if (!this.#allowanceBytes) return
+    const bytes = bytesOfContent(content) + MESSAGE_BYTES
+    this.#allowanceBytes = Math.max(0, this.#allowanceBytes - bytes)
   }
 
   /** Whether a wait has lasted longer than any in a circle does. */
@@ -126,8 +147,16 @@ export class Circles {
     const inCircle = waits.filter((wait) => !wait.mayPass && slowPrograms.isInCircle(wait))
     if (inCircle.length > 0 && now >= this.#nextTurnsAt) {
       this.#nextTurnsAt = now + STANDSTILL_MS
-      this.#due = inCircle
       const isConcurrent = standing.some(([backlog]) => backlog.isConcurrent)
+      this.#due = inCircle
+      if (this.#allowanceBytes === undefined) {
+        // A wait that the reader has gone past most likely belongs to a loop that only sends.
+        const recent = inCircle.filter(({ beganAt }) =>
+          standing.some(([, { tookAt }]) => beganAt >= tookAt),
+        )
+        this.#allowanceBytes = recent.length > 0 ? ALLOWANCE_BYTES : 0
+        if (recent.length > 0 && !isConcurrent) this.#due = recent
+      }
       this.#letPass(this.#due.splice(0, isConcurrent ? inCircle.length : 1))
     }
     this.#arm()
@@ -136,6 +165,7 @@ export class Circles {
   #handleMove(): void {
     this.#hasWaitEnded = false
     this.#due = []
+    this.#allowanceBytes = undefined
     if (this.#isReported) this.check()
   }
 

@@ -15,14 +15,14 @@ async function begin(t, ...names) {
 
   const programs = nodes.map((lyre) => {
     const program = { lyre, count: 0, sentCount: 0 }
-    program.send = async (group, hops = 0) => {
-      lyre.shout(group, Uint8Array.of(hops))
+    program.send = async (group, hops = 0, bytes = 1) => {
+      lyre.shout(group, new Uint8Array(bytes).fill(hops))
       program.sentCount++
       if (lyre.congested({ group })) await lyre.drained({ group })
     }
-    program.flood = async (group, count, hops = 0) => {
+    program.flood = async (group, count, hops = 0, bytes = 1) => {
       for (let index = 0; index < count; index++) {
-        await program.send(group, hops)
+        await program.send(group, hops, bytes)
         await simulation.sleep(1)
       }
     }
@@ -79,18 +79,30 @@ for (const read of ['loop', 'listen']) {
   }
 }
 
-t.test('loops that answer each message three times go on', async (t) => {
-  const { programs, seen, until } = await begin(t, 'a', 'b')
-  for (const [index, program] of programs.entries()) {
-    const other = ['b', 'a'][index]
-    void program.loop(async (hops) => {
-      for (let count = 0; count < 3 * hops; count++) await program.send(other)
-    })
-    for (let count = 0; count < 200; count++) program.lyre.shout(other, Uint8Array.of(1))
-  }
-  await until(() => programs.every(({ count }) => count === 800))
-  t.ok(seen.pauseMs < 3_200)
-})
+for (const [partCount, partMs] of [
+  [3, 0],
+  [40, 0],
+  [40, 2],
+]) {
+  t.test(`loops that answer in ${partCount} parts, ${partMs} ms apart, go on`, async (t) => {
+    const { simulation, programs, seen, until } = await begin(t, 'a', 'b')
+    for (const [index, program] of programs.entries()) {
+      const other = ['b', 'a'][index]
+      void program.loop(async (hops) => {
+        await simulation.sleep(hops * 5)
+        for (let count = 0; count < partCount * hops; count++) {
+          if (partMs > 0) await simulation.sleep(partMs)
+          await program.send(other)
+        }
+      })
+      void program.flood(other, 60, 1)
+    }
+    await until(() => programs.every(({ count }) => count === 60 + 60 * partCount))
+    // A flood that ends in its turn costs another second.
+    t.ok(seen.pauseMs < 2_200, `${seen.pauseMs} ms`)
+    t.equal(seen.missedCount, 0)
+  })
+}
 
 t.test('a loop that asks again after its wait gets through a circle', async (t) => {
   const { programs, until } = await begin(t, 'a', 'b')
@@ -105,14 +117,14 @@ t.test('a loop that asks again after its wait gets through a circle', async (t) 
   await t.resolves(until(() => programs.every(({ count }) => count === 800)))
 })
 
-t.test('slow readers that send to each other from other loops are no circle', async (t) => {
+t.test('slow readers that send to each other from other loops get 16 MiB once', async (t) => {
   const { simulation, programs, seen, until } = await begin(t, 'a', 'b')
   for (const [index, program] of programs.entries()) {
     void program.loop(() => simulation.sleep(3_000))
-    void program.flood(['b', 'a'][index], 100)
+    void program.flood(['b', 'a'][index], 60, 0, 2 ** 20)
   }
-  await until(() => programs.every(({ count }) => count === 100))
-  t.ok(seen.backlogMax < 25, `${seen.backlogMax}`)
+  await until(() => programs.every(({ count }) => count === 60))
+  t.ok(seen.backlogMax < 16 + 16, `${seen.backlogMax}`)
 })
 
 t.test('a relay that waits long for its sink does not count as stuck', async (t) => {
