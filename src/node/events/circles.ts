@@ -9,7 +9,7 @@ import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import { type Backlog, bytesOfContent } from './backlog.ts'
 
-/** A reader stands still if it needs this much longer than for its last message. */
+/** A reader stands still if it needs this much longer than for its slowest message. */
 const STANDSTILL_MS = 1_000
 /** In one standstill, the program may send a quarter of what a receiver excuses without a pause. */
 const ALLOWANCE_BYTES = 16_777_216
@@ -37,7 +37,7 @@ export interface DrainWait extends Receivers {
 /** A reader that is behind. */
 interface Reader {
   tookAt: number
-  /** How long it last needed for a message without the end of a wait. */
+  /** The longest time that it has needed for a message without the end of a wait. */
   paceMs: number
   /** The waits that were let through since `tookAt`. */
   passCount: number
@@ -79,7 +79,7 @@ export class Circles {
   handleProgress(backlog: Backlog): void {
     const reader = this.#readers.get(backlog) as Reader
     const now = this.#node.clock.now()
-    if (!this.#hasWaitEnded) reader.paceMs = now - reader.tookAt
+    if (!this.#hasWaitEnded) reader.paceMs = Math.max(reader.paceMs, now - reader.tookAt)
     reader.tookAt = now
     // It grows in steps, because the passes of one standstill may have gone to another loop.
     const passCount = Math.min(reader.passCount, 2 * reader.passesNeeded + 2)

@@ -104,6 +104,16 @@ for (const [partCount, partMs] of [
   })
 }
 
+t.test('a reader that often pauses does not free the flood beside it', async (t) => {
+  const { simulation, programs, seen, until } = await begin(t, 'client', 'echo')
+  const [client, echo] = programs
+  void echo.loop(() => echo.send('client'))
+  void client.loop(() => simulation.sleep(client.count % 2 === 0 ? 3_000 : 50))
+  void client.flood('echo', 300, 0, 2 ** 20)
+  await until(() => client.count === 100)
+  t.ok(seen.backlogMax < 64, `${seen.backlogMax}`)
+})
+
 t.test('a loop that asks again after its wait gets through a circle', async (t) => {
   const { programs, until } = await begin(t, 'a', 'b')
   for (const [index, { lyre, loop }] of programs.entries()) {
