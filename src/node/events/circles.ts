@@ -11,8 +11,8 @@ import { type Backlog, bytesOfContent } from './backlog.ts'
 
 /** A reader stands still if it needs this much longer than for its slowest message. */
 const STANDSTILL_MS = 1_000
-/** In one standstill, the program may send a quarter of what a receiver excuses without a pause. */
-const ALLOWANCE_BYTES = 16_777_216
+/** In one standstill, the program may send this much without a pause between the turns. */
+const ALLOWANCE_BYTES = 8_388_608
 /** A small message takes more memory at its receiver than its content does. */
 const MESSAGE_BYTES = 1_024
 
@@ -30,6 +30,8 @@ export interface CirclesNode {
 /** One call of drained(). */
 export interface DrainWait extends Receivers {
   readonly beganAt: number
+  /** The bytes that its loop has sent in its turns of this standstill. */
+  turnBytes: number
   /** Whether it may pass the peers of a circle. */
   mayPass: boolean
 }
@@ -60,6 +62,8 @@ export class Circles {
   #nextTurnsAt = -NEVER
   /** While some is left, a new wait gets its turn too. Undefined before the first turns. */
   #allowanceBytes: number | undefined
+  /** The `turnBytes` of the loop that has its turn. */
+  #turnBytes = 0
 
   constructor(node: CirclesNode) {
     this.#node = node
@@ -91,7 +95,7 @@ export class Circles {
   /** Call endWait() when the wait has ended. */
   beginWait({ uuid, group }: Receivers): DrainWait {
     const node = this.#node
-    const wait = { uuid, group, beganAt: node.clock.now(), mayPass: false }
+    const wait = { uuid, group, beganAt: node.clock.now(), turnBytes: 0, mayPass: false }
     this.#waits.add(wait)
     this.#hasWaitEnded = false
     node.slowPrograms().announceWait(wait, node.commandTime())
@@ -104,7 +108,12 @@ export class Circles {
     else {
       // The last wait that had its turn is back. It has not held the reader up, or the reader sends
       // several messages for one.
-      if (isInCircle && this.#allowanceBytes) this.#due.push(wait)
+      if (isInCircle && this.#allowanceBytes) {
+        // A flood of large messages must not use up the allowance before the reader has finished.
+        wait.turnBytes = this.#turnBytes
+        this.#due.push(wait)
+        this.#due.sort((one, other) => one.turnBytes - other.turnBytes)
+      }
       this.#letPass(this.#due.splice(0, 1))
     }
     if (this.#waits.size === 1) this.#arm()
@@ -121,6 +130,7 @@ export class Circles {
   handleSent(content: Frames): void {
     if (!this.#allowanceBytes) return
     const bytes = bytesOfContent(content) + MESSAGE_BYTES
+    this.#turnBytes += bytes
     this.#allowanceBytes = Math.max(0, this.#allowanceBytes - bytes)
   }
 
@@ -147,16 +157,10 @@ export class Circles {
     const inCircle = waits.filter((wait) => !wait.mayPass && slowPrograms.isInCircle(wait))
     if (inCircle.length > 0 && now >= this.#nextTurnsAt) {
       this.#nextTurnsAt = now + STANDSTILL_MS
-      const isConcurrent = standing.some(([backlog]) => backlog.isConcurrent)
       this.#due = inCircle
-      if (this.#allowanceBytes === undefined) {
-        // A wait that the reader has gone past most likely belongs to a loop that only sends.
-        const recent = inCircle.filter(({ beganAt }) =>
-          standing.some(([, { tookAt }]) => beganAt >= tookAt),
-        )
-        this.#allowanceBytes = recent.length > 0 ? ALLOWANCE_BYTES : 0
-        if (recent.length > 0 && !isConcurrent) this.#due = recent
-      }
+      for (const wait of inCircle) wait.turnBytes = 0
+      this.#allowanceBytes ??= ALLOWANCE_BYTES
+      const isConcurrent = standing.some(([backlog]) => backlog.isConcurrent)
       this.#letPass(this.#due.splice(0, isConcurrent ? inCircle.length : 1))
     }
     this.#arm()
@@ -171,7 +175,10 @@ export class Circles {
 
   #letPass(waits: readonly DrainWait[]): void {
     if (waits.length === 0) return
-    for (const wait of waits) wait.mayPass = true
+    for (const wait of waits) {
+      wait.mayPass = true
+      this.#turnBytes = wait.turnBytes
+    }
     for (const reader of this.#readers.values()) reader.passCount++
     this.#node.settle()
   }

@@ -104,6 +104,21 @@ for (const [partCount, partMs] of [
   })
 }
 
+t.test('readers that fall behind while they wait beside large floods go on', async (t) => {
+  const { simulation, programs, seen, until } = await begin(t, 'a', 'b')
+  for (const [index, program] of programs.entries()) {
+    const other = ['b', 'a'][index]
+    void program.loop(async (hops) => {
+      await simulation.sleep(hops * 100)
+      for (let count = 0; count < 40 * hops; count++) await program.send(other)
+    })
+    void program.flood(other, 30, 1, 2 ** 20)
+  }
+  await until(() => programs.every(({ count }) => count === 30 + 30 * 40))
+  t.ok(seen.pauseMs < 2_200, `${seen.pauseMs} ms`)
+  t.equal(seen.missedCount, 0)
+})
+
 t.test('a reader that often pauses does not free the flood beside it', async (t) => {
   const { simulation, programs, seen, until } = await begin(t, 'client', 'echo')
   const [client, echo] = programs
@@ -127,14 +142,14 @@ t.test('a loop that asks again after its wait gets through a circle', async (t) 
   await t.resolves(until(() => programs.every(({ count }) => count === 800)))
 })
 
-t.test('slow readers that send to each other from other loops get 16 MiB once', async (t) => {
+t.test('slow readers that send to each other from other loops get 8 MiB once', async (t) => {
   const { simulation, programs, seen, until } = await begin(t, 'a', 'b')
   for (const [index, program] of programs.entries()) {
     void program.loop(() => simulation.sleep(3_000))
     void program.flood(['b', 'a'][index], 60, 0, 2 ** 20)
   }
   await until(() => programs.every(({ count }) => count === 60))
-  t.ok(seen.backlogMax < 16 + 16, `${seen.backlogMax}`)
+  t.ok(seen.backlogMax < 25, `${seen.backlogMax}`)
 })
 
 t.test('a relay that waits long for its sink does not count as stuck', async (t) => {
