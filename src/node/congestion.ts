@@ -58,10 +58,19 @@ export class Congestion {
 
   /** See `Lyre.congested()`. Loops call this for each message. */
   isCongested(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {
-    if (!this.#isQueueLong(uuid, group, everyMember)) return this.#isTurnOverdue()
+    const isLong =
+      this.#isQueueLong(uuid, group, everyMember) && this.#mustWait({ uuid, group }, everyMember)
+    if (!isLong) this.#circles.endPoll(uuid, group)
+    return isLong || this.#isTurnOverdue()
+  }
+
+  /** Whether a long queue holds the program up. It does not if a circle lets the program pass. */
+  #mustWait(receivers: Receivers, everyMember: boolean | undefined): boolean {
     // A loop may ask again after its wait, before it sends.
-    const hasPassed = this.#passedAtCount === this.#harmony.liveMessages.sent
-    return !hasPassed || this.#isLongPastCircle(uuid, group, everyMember)
+    if (this.#passedAtCount === this.#harmony.liveMessages.sent)
+      return this.#isLongPastCircle(receivers.uuid, receivers.group, everyMember)
+    const wait = this.#circles.handlePoll(receivers)
+    return wait === undefined || !this.#isOver(wait, everyMember)
   }
 
   /** See `Lyre.drained()`. */
@@ -70,6 +79,7 @@ export class Congestion {
     limits: WaitLimits,
   ): Promise<void> {
     const clock = this.#clock
+    this.#circles.endPoll(uuid, group)
     if (this.#mustYield || this.#isTurnOverdue()) {
       // A timer fires after the sockets have been read and written, while defer() may come sooner.
       await new Promise<void>((resolve) => clock.timer(resolve).set(clock.now() + 1))

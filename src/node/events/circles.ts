@@ -3,6 +3,7 @@
 // gives the reader as many passes for each message as it has needed.
 // Spec: links.md 8.5 and 8.6.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Receivers, SlowPrograms } from '../../../protocol/peers/slow-programs.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
@@ -15,6 +16,8 @@ const STANDSTILL_MS = 1_000
 const ALLOWANCE_BYTES = 8_388_608
 /** A small message takes more memory at its receiver than its content does. */
 const MESSAGE_BYTES = 1_024
+/** A program that has not asked congested() again for this long no longer waits. */
+const POLL_GAP_MS = 2_000
 
 export interface CirclesNode {
   readonly clock: Clock
@@ -27,13 +30,20 @@ export interface CirclesNode {
   settle(): void
 }
 
-/** One call of drained(). */
+/** One call of drained(), or a row of calls of congested(). */
 export interface DrainWait extends Receivers {
   readonly beganAt: number
   /** The bytes that its loop has sent in its turns of this standstill. */
   turnBytes: number
   /** Whether it may pass the peers of a circle. */
   mayPass: boolean
+}
+
+/** A program that has found a long queue, and may ask again instead of calling drained(). */
+interface Poll extends Receivers {
+  askedAt: number
+  /** Undefined until it has asked again. */
+  wait: DrainWait | undefined
 }
 
 /** A reader that is behind. */
@@ -52,6 +62,7 @@ export class Circles {
   readonly #readers = new Map<Backlog, Reader>()
   /** The oldest first. */
   readonly #waits = new Set<DrainWait>()
+  readonly #polls = new Map<string, Poll>()
   #timer: Timer | undefined
   /** Whether a wait has ended, and neither a new one has begun nor a reader has gone on since. */
   #hasWaitEnded = false
@@ -77,6 +88,7 @@ export class Circles {
 
   removeReader(backlog: Backlog): void {
     this.#readers.delete(backlog)
+    if (this.#readers.size === 0) this.#endPollsBefore(NEVER)
     this.#handleMove()
   }
 
@@ -126,6 +138,36 @@ export class Circles {
     if (this.#waits.size === 0) this.#timer?.set(NEVER)
   }
 
+  /**
+   * congested() has found a long queue. Only a node with a reader that is behind can be in a circle.
+   * @returns the wait, if the program has asked before.
+   */
+  handlePoll({ uuid, group }: Receivers): DrainWait | undefined {
+    if (this.#readers.size === 0) return undefined
+    const askedAt = this.#node.clock.now()
+    const poll = this.#polls.get(`${uuid} ${group}`)
+    if (poll === undefined) {
+      this.#polls.set(`${uuid} ${group}`, { uuid, group, askedAt, wait: undefined })
+      return undefined
+    }
+    poll.askedAt = askedAt
+    poll.wait ??= this.beginWait(poll)
+    return poll.wait
+  }
+
+  /** The program may send again, or waits in drained(). */
+  endPoll(uuid: Uuid | undefined, group: string | undefined): void {
+    if (this.#polls.size === 0) return
+    const wait = this.#polls.get(`${uuid} ${group}`)?.wait
+    this.#polls.delete(`${uuid} ${group}`)
+    if (wait !== undefined) this.endWait(wait)
+  }
+
+  #endPollsBefore(at: number): void {
+    for (const { uuid, group, askedAt } of this.#polls.values())
+      if (askedAt < at) this.endPoll(uuid, group)
+  }
+
   /** Call it for each message of the program. */
   handleSent(content: Frames): void {
     if (!this.#allowanceBytes) return
@@ -146,6 +188,7 @@ export class Circles {
     const node = this.#node
     const slowPrograms = node.slowPrograms()
     const now = node.clock.now()
+    this.#endPollsBefore(now - POLL_GAP_MS)
     const standing = [...this.#readers].filter(([, reader]) => now >= standstillAt(reader))
     const waits = standing.length === 0 ? [] : [...this.#waits]
 

@@ -79,6 +79,25 @@ for (const read of ['loop', 'listen']) {
   }
 }
 
+t.test('loops that poll congested() and answer each other go on', async (t) => {
+  const { simulation, programs, seen, until } = await begin(t, 'a', 'b')
+  for (const [index, { lyre, loop }] of programs.entries()) {
+    const group = ['b', 'a'][index]
+    const send = async (hops) => {
+      while (lyre.congested({ group })) await simulation.sleep(10)
+      lyre.shout(group, Uint8Array.of(hops))
+    }
+    void loop(async (hops) => {
+      await simulation.sleep(5)
+      if (hops > 0) await send(hops - 1)
+    })
+    for (let count = 0; count < 100; count++) lyre.shout(group, Uint8Array.of(2))
+  }
+  await until(() => programs.every(({ count }) => count === 300))
+  t.ok(seen.pauseMs < 1_200, `${seen.pauseMs} ms`)
+  t.equal(seen.missedCount, 0)
+})
+
 for (const [partCount, partMs] of [
   [3, 0],
   [40, 0],
