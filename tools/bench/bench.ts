@@ -28,6 +28,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
   Object.entries({
     compare: { about: 'Lyre beside other libraries; the default', takes: OPTIONS },
     calls: { about: 'calls of services beside bare whispers' },
+    doors: { about: 'the processor time of each interface, beside a baseline', takes: OPTIONS },
     feeds: { about: 'feeds beside nats-server and mosquitto', takes: OPTIONS },
     files: {
       about: 'speed, memory, whispers, swarm, small, change; needs Linux, nc, rsync and 10 GiB',

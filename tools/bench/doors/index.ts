@@ -1,0 +1,7 @@
+/** The cases of `npm run bench -- doors`. */
+
+import type { Door } from './door.ts'
+import { LOGGING } from './logging.ts'
+import { TYPED } from './typed.ts'
+
+export const DOORS: readonly Door[] = [...TYPED, ...LOGGING]
