@@ -2,29 +2,33 @@
 
 import {
   applyToJson,
-  defineField,
   enter,
   hasCustomToJson,
   hasMembers,
+  isLiteral,
   isObject,
   isSerializedAsFields,
   mapItems,
+  setField,
   tagOf,
 } from './plain-data.ts'
 
-/** The result of an edit that leaves its field out of the copy. */
+/** The replacement that leaves a field out of the copy. */
 export const OMITTED = Symbol('omitted')
+
+/** What a copy has in place of some fields of the original. */
+export interface Edit {
+  /** The keys of those fields, by the object that has them. */
+  readonly keys: ReadonlyMap<object, readonly string[]>
+  readonly replacement: unknown
+}
 
 /**
  * Copies arrays, plain objects, maps and sets, and applies each custom toJSON(). Everything else is
  * shared with the original, also what cannot be sent.
- * @param edit gets each field of the original, and returns what to copy in its place.
  * @throws TypeError if the data refers to itself.
  */
-export function copyData(
-  data: unknown,
-  edit?: (holder: object, key: string, field: unknown) => unknown,
-): unknown {
+export function copyData(data: unknown, edit?: Edit): unknown {
   const path: (string | number)[] = []
 
   const copyAt = (key: string | number, value: unknown): unknown => {
@@ -36,6 +40,7 @@ export function copyData(
   }
 
   const copy = (given: unknown): unknown => {
+    if (isLiteral(given)) return copyFields(given)
     const value = isObject(given) && hasCustomToJson(given) ? applyToJson(given, path) : given
     if (hasPlainFields(value)) return copyFields(value)
     if (!isCollection(value)) return value
@@ -45,12 +50,11 @@ export function copyData(
   }
 
   const copyFields = (fields: Readonly<Record<string, unknown>>): unknown => {
-    const copied: Record<string, unknown> = {}
-    for (const key of Object.keys(fields)) {
-      const field = edit ? edit(fields, key, fields[key]) : fields[key]
-      if (field === OMITTED) continue
-      if (key === '__proto__') defineField(copied, key, copyAt(key, field))
-      else copied[key] = copyAt(key, field)
+    const keys = edit?.keys.get(fields)
+    const copied = keys === undefined ? { ...fields } : edited(fields, keys, edit?.replacement)
+    for (const key in copied) {
+      const field = copied[key]
+      if (isObject(field) && Object.hasOwn(copied, key)) copied[key] = copyAt(key, field)
     }
     return copied
   }
@@ -58,9 +62,28 @@ export function copyData(
   return copy(data)
 }
 
+function edited(
+  fields: Readonly<Record<string, unknown>>,
+  keys: readonly string[],
+  replacement: unknown,
+): Record<string, unknown> {
+  if (replacement !== OMITTED) {
+    const copied = { ...fields }
+    for (const key of keys) copied[key] = replacement
+    return copied
+  }
+
+  // A search of the list would be quadratic for an object with thousands of stripped fields.
+  const omitted = keys.length > 1 ? new Set(keys) : undefined
+  const rest: Record<string, unknown> = {}
+  for (const key of Object.keys(fields))
+    if (key !== keys[0] && !omitted?.has(key)) setField(rest, key, fields[key])
+  return rest
+}
+
 /** Whether an object consists of its own fields alone. */
 export function hasPlainFields(value: unknown): value is Readonly<Record<string, unknown>> {
-  return isSerializedAsFields(value) && !hasMembers(value)
+  return isLiteral(value) || (isSerializedAsFields(value) && !hasMembers(value))
 }
 
 /** Whether it is an array, a map or a set, and not of a subclass. */

@@ -23,7 +23,7 @@ const BUILT_IN_MEMBERS: ReadonlyMap<string, string> = new Map([
 const PATH_LENGTH_MAX = 120
 
 /**
- * A copy of data for JSON.stringify(). As in JSON, toJSON() is used, so a Date becomes a text, and
+ * A copy of data as JSON.parse() would give it back. As in JSON, toJSON() is used, so a Date becomes a text, and
  * fields that are undefined or functions are left out. An Error becomes an object with its name,
  * its message and its fields.
  * @param dates gets the place of each Date.
@@ -35,13 +35,24 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes, dates?: Path[
     new TypeError(`${what}${placeOf(path)} is no JSON data`)
 
   const copyAt = (key: string | number, given: unknown): unknown => {
+    if (isJsonScalar(given) && path.length < JSON_DEPTH_MAX) return given
     enter(path, key)
     const copied = copy(given, typeof key === 'string')
     path.pop()
     return copied
   }
 
+  const copyFields = (fields: object): unknown => {
+    const copied: Record<string, unknown> = {}
+    for (const key of Object.keys(fields)) {
+      const field = copyAt(key, (fields as Readonly<Record<string, unknown>>)[key])
+      if (field !== undefined) setField(copied, key, field)
+    }
+    return copied
+  }
+
   const copy = (given: unknown, isField: boolean): unknown => {
+    if (isLiteral(given)) return copyFields(given)
     const value = isObject(given) && !isPlainBytes(given) ? applyToJson(given, path) : given
     if (typeof value === 'number' && !Number.isFinite(value)) throw refuse(String(value))
     // The toJSON() of an invalid date returns null, also in the packages for dates.
@@ -55,14 +66,14 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes, dates?: Path[
       throw refuse(`a ${typeof value}`)
     }
 
-    if (!isObject(value)) return value
+    if (!isObject(value)) return value === 0 ? 0 : value
     if (Array.isArray(value)) return mapItems(value, copyAt)
     if (isBytes(value)) return placeBytes(value, path)
-    if (isError(value)) return mapFields(fieldsOfError(value), copyAt)
+    if (isError(value)) return copyFields(fieldsOfError(value))
     if (BOXES.has(tagOf(value))) return copy(value.valueOf(), isField)
     if (isLostInJson(value)) throw refuse(nameOf(value))
     const inherited = inheritedFieldOf(value)
-    if (inherited === undefined) return mapFields(value, copyAt)
+    if (inherited === undefined) return copyFields(value)
     const lost = `${nameOf(value)}${placeOf(path)} would lose its field ${inherited}`
     throw new TypeError(
       `${lost}, which it inherits: copy the fields that you need, or add toJSON()`,
@@ -70,6 +81,21 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes, dates?: Path[
   }
 
   return copy(data, false)
+}
+
+/** Whether JSON keeps a value that has no parts. It makes 0 of -0. */
+export function isJsonScalar(value: unknown): value is string | number | boolean | null {
+  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0)
+  return typeof value === 'string' || typeof value === 'boolean' || value === null
+}
+
+/**
+ * Whether it is an ordinary object such as `{ a: 1 }`. Nearly all data is, so the walks through
+ * data ask this first.
+ */
+export function isLiteral(value: unknown): value is Readonly<Record<string, unknown>> {
+  if (!isObject(value) || Object.getPrototypeOf(value) !== Object.prototype) return false
+  return !('toJSON' in value) && !(Symbol.toStringTag in value)
 }
 
 function isLostInJson(value: object): boolean {
@@ -225,6 +251,12 @@ export function mapFields(
     else converted[rename(key)] = value
   }
   return converted
+}
+
+/** Sets a field of a new plain object, whatever its name is. */
+export function setField(target: Record<string, unknown>, key: string, value: unknown): void {
+  if (key === '__proto__') defineField(target, key, value)
+  else target[key] = value
 }
 
 /** Sets a field without calling a setter, such as that of `__proto__`. */

@@ -1,7 +1,9 @@
 // Compares what a validator has made of two inputs.
 
 import { JSON_DEPTH_MAX } from '../../protocol/base/json-size.ts'
-import { hasMembers, isObject, tagOf } from '../../protocol/base/plain-data.ts'
+import { hasMembers, isLiteral, isObject, tagOf } from '../../protocol/base/plain-data.ts'
+
+type Fields = Readonly<Record<string, unknown>>
 
 /** All that a program can read from a value. */
 interface Content {
@@ -17,8 +19,17 @@ interface Content {
  */
 export function isSameOutput(first: unknown, again: unknown, other: unknown, depth = 0): boolean {
   if (Object.is(first, other)) return true
+  const isShallow = depth <= JSON_DEPTH_MAX
+  const keys = isShallow ? commonKeysOf(first, other) : undefined
+  if (keys !== undefined && (again === first || again === other || commonKeysOf(first, again))) {
+    const [one, two, three] = [first, again, other] as [Fields, Fields, Fields]
+    for (const key of keys)
+      if (!isSameOutput(one[key], two[key], three[key], depth + 1)) return false
+    return true
+  }
+
   const [ofFirst, ofAgain, ofOther] = [first, again, other].map(contentOf)
-  if (!ofFirst || !ofAgain || !ofOther || depth > JSON_DEPTH_MAX) return false
+  if (!ofFirst || !ofAgain || !ofOther || !isShallow) return false
   // If the whole output varies, it proves nothing.
   if (!Object.is(ofFirst.shape, ofAgain.shape)) return depth > 0
   if (!Object.is(ofFirst.shape, ofOther.shape)) return false
@@ -28,6 +39,17 @@ export function isSameOutput(first: unknown, again: unknown, other: unknown, dep
     if (!isSame) return false
   }
   return true
+}
+
+/** The keys of two ordinary objects that have the same ones in the same order, as most do. */
+function commonKeysOf(one: unknown, other: unknown): readonly string[] | undefined {
+  if (!isLiteral(one) || !isLiteral(other)) return undefined
+  const keys = Object.getOwnPropertyNames(one)
+  const others = Object.getOwnPropertyNames(other)
+  if (keys.length !== others.length || keys.some((key, at) => key !== others[at])) return undefined
+  const hasSymbols =
+    Object.getOwnPropertySymbols(one).length + Object.getOwnPropertySymbols(other).length > 0
+  return hasSymbols ? undefined : keys
 }
 
 /** Undefined if the value may have hidden state. */

@@ -4,7 +4,13 @@
 // and with a foreign value in it, which only a validator that ignores the field lets pass. If
 // the outputs cannot be compared, it watches which fields the validator reads instead.
 
-import { copyData, hasPlainFields, isCollection, OMITTED } from '../../protocol/base/data-copies.ts'
+import {
+  copyData,
+  type Edit,
+  hasPlainFields,
+  isCollection,
+  OMITTED,
+} from '../../protocol/base/data-copies.ts'
 import { hasMembers, isObject, tagOf } from '../../protocol/base/plain-data.ts'
 import { type Field, FieldWatch, type IsKept } from './field-watch.ts'
 import { isSameOutput } from './same-output.ts'
@@ -31,6 +37,8 @@ export interface StripOptions {
    * it declares goes too, if the output is exactly the same without it.
    */
   readonly isFilter?: boolean
+  /** Whether the data is a fresh copy of JSON data, which `sent` may share. */
+  readonly isCopy?: boolean
 }
 
 /** A field that the validator's output does not show. */
@@ -38,6 +46,10 @@ interface Suspect extends Field {
   /** Fields of one kind, such as a column of all rows, mostly share their fate. */
   readonly kind: string
 }
+
+type Keys = Edit['keys']
+
+const NO_KEYS: Keys = /* @__PURE__ */ new Map()
 
 /** Yields data to validate, and is resumed with the output or the error. */
 type Search<Result> = Generator<unknown, Result, unknown>
@@ -61,7 +73,7 @@ export function withoutStripped(
   validate: (value: unknown) => unknown,
   options: StripOptions = {},
 ): Stripped | PromiseLike<Stripped> {
-  const search = strip(copyData(given), options)
+  const search = strip(options.isCopy ? given : copyData(given), options)
 
   const run = (first: IteratorResult<unknown, Stripped>): Stripped | PromiseLike<Stripped> => {
     let step = first
@@ -89,21 +101,71 @@ export function withoutStripped(
 
 /** The validator gets only copies, because some delete fields in place, or fill in defaults. */
 function* strip(value: unknown, options: StripOptions): Search<Stripped> {
-  const { isKept, isFilter } = options
   const output = yield copyData(value)
-  const { suspects, size, hasInstance } = findSuspects(value, output, isKept)
-  const removed: Field[][] = []
-  const result = (): Stripped => {
-    const isChanged = removed.length > 0
-    return { sent: isChanged ? replaced(value, removed.flat(), OMITTED) : value, output, isChanged }
+  const removed = yield* findStripped(new Trials(value, output, options.isFilter), options)
+  const isChanged = removed.size > 0
+  return { sent: isChanged ? replaced(value, removed, OMITTED) : value, output, isChanged }
+}
+
+function* findStripped(trials: Trials, options: StripOptions): Search<Keys> {
+  const { value, output } = trials
+  const { suspects, size, hasInstance } = findSuspects(value, output, options.isKept)
+  if (suspects.length === 0 ? !hasInstance : yield* trials.remove(suspects)) return trials.removed
+  if (suspects.length === 0 || !(yield* trials.areComparable()))
+    return yield* findUnread(value, options)
+
+  // A transformation reads fields that its output lacks, so try each kind, and then its parts.
+  const parts = byKind(suspects)
+  const trialsMax = Math.min(parts.length, KINDS_MAX) + TRIED_VALUES_MAX / size
+  for (const [index, part] of parts.entries()) {
+    if (index >= trialsMax) break
+    const isTried = part.length === suspects.length
+    if ((!isTried && (yield* trials.remove(part))) || part.length === 1) continue
+    const half = Math.ceil(part.length / 2)
+    parts.push(part.slice(0, half), part.slice(half))
+  }
+  return trials.removed
+}
+
+/** Tries valid data without some of its fields. */
+class Trials {
+  readonly value: unknown
+  readonly output: unknown
+  /** The fields that have proved needless. */
+  removed = NO_KEYS
+  readonly #isFilter: boolean
+
+  constructor(value: unknown, output: unknown, isFilter = false) {
+    this.value = value
+    this.output = output
+    this.#isFilter = isFilter
   }
 
-  const isOutput = (other: unknown): boolean => isSameOutput(output, output, other)
+  /** @returns whether the fields are needless. */
+  *remove(fields: readonly Field[]): Search<boolean> {
+    const keys = keysOf(fields)
+    const all = this.removed.size === 0 ? keys : keysOf(fields, this.removed)
+    const isNeedless = yield* this.#areNeedless(keys, all)
+    if (isNeedless) this.removed = all
+    return isNeedless
+  }
 
-  function* areNeedless(fields: Field[]): Search<boolean> {
+  *areComparable(): Search<boolean> {
     try {
-      const without = yield replaced(value, fields.concat(...removed), OMITTED)
-      if (isFilter && isOutput(without)) return true
+      const again = yield copyData(this.value)
+      return isSameOutput(this.output, again, again)
+    } catch {
+      return false
+    }
+  }
+
+  /** @param all these fields and those that are removed already. */
+  *#areNeedless(fields: Keys, all: Keys): Search<boolean> {
+    const { value, output } = this
+    const isOutput = (other: unknown): boolean => isSameOutput(output, output, other)
+    try {
+      const without = yield replaced(value, all, OMITTED)
+      if (this.#isFilter && isOutput(without)) return true
       const others = [without, yield replaced(value, fields, FOREIGN_VALUE)]
       if (others.every(isOutput)) return true
       // This comes after the trials, so that a default from the clock has changed here too.
@@ -113,54 +175,20 @@ function* strip(value: unknown, options: StripOptions): Search<Stripped> {
       return false
     }
   }
-
-  function* tryRemoving(fields: Suspect[]): Search<boolean> {
-    const isNeedless = yield* areNeedless(fields)
-    if (isNeedless) removed.push(fields)
-    return isNeedless
-  }
-
-  function* areComparable(): Search<boolean> {
-    try {
-      const again = yield copyData(value)
-      return isSameOutput(output, again, again)
-    } catch {
-      return false
-    }
-  }
-
-  if (suspects.length === 0 ? !hasInstance : yield* tryRemoving(suspects)) return result()
-
-  if (suspects.length === 0 || !(yield* areComparable())) {
-    const unread = yield* findUnread(value, options)
-    if (unread.length > 0) removed.push(unread)
-    return result()
-  }
-
-  // A transformation reads fields that its output lacks, so try each kind, and then its parts.
-  const parts = byKind(suspects)
-  const trialsMax = Math.min(parts.length, KINDS_MAX) + TRIED_VALUES_MAX / size
-  for (const [index, part] of parts.entries()) {
-    if (index >= trialsMax) break
-    if ((yield* tryRemoving(part)) || part.length === 1) continue
-    const half = Math.ceil(part.length / 2)
-    parts.push(part.slice(0, half), part.slice(half))
-  }
-  return result()
 }
 
 /** The stripped fields of a validator whose output may have hidden state. */
-function* findUnread(value: unknown, { schema, isKept }: StripOptions): Search<Field[]> {
-  if (schema === undefined) return []
+function* findUnread(value: unknown, { schema, isKept }: StripOptions): Search<Keys> {
+  if (schema === undefined) return NO_KEYS
   try {
     const watch = new FieldWatch(schema, value)
     yield watch.input
-    const fields = watch.strippedFields(isKept)
+    const fields = keysOf(watch.strippedFields(isKept))
     // The receiver has to accept what is left.
-    if (fields.length > 0) yield replaced(value, fields, OMITTED)
+    if (fields.size > 0) yield replaced(value, fields, OMITTED)
     return fields
   } catch {
-    return []
+    return NO_KEYS
   }
 }
 
@@ -188,20 +216,27 @@ function findSuspects(
   }
 
   const visit = (value: unknown, shown: unknown): void => {
-    if (isCollection(value)) {
+    if (hasPlainFields(value)) visitFields(value, shown)
+    else if (isCollection(value)) {
       const shownItems = isCollection(shown) ? [...shown] : []
-      for (const [index, item] of [...value].entries()) visitAt(index, item, shownItems[index])
-    } else if (hasPlainFields(value)) {
-      for (const [key, field] of Object.entries(value)) {
-        const shownField = fieldOf(shown, key)
-        hasInstance ||= !Object.is(field, shownField) && isObject(shown) && hasMembers(shown)
+      let index = 0
+      for (const item of value) visitAt(index, item, shownItems[index++])
+    }
+  }
+
+  const visitFields = (holder: Readonly<Record<string, unknown>>, shown: unknown): void => {
+    for (const key of Object.keys(holder)) {
+      const field = holder[key]
+      const shownField = fieldOf(shown, key)
+      if (!Object.is(field, shownField)) {
+        hasInstance ||= isObject(shown) && hasMembers(shown)
         if (!isShownAs(field, shownField) && !isKept?.([...path, key], field)) {
           const kind = `${path.length} ${key}`
-          differing.push({ holder: value, key, kind })
+          differing.push({ holder, key, kind })
           if (shownField === MISSING) missingKinds.add(kind)
         }
-        visitAt(key, field, shownField)
       }
+      visitAt(key, field, shownField)
     }
   }
 
@@ -214,7 +249,7 @@ const MISSING = Symbol('missing')
 
 function fieldOf(output: unknown, key: string): unknown {
   if (!isObject(output)) return MISSING
-  if (Object.hasOwn(output, key)) return Reflect.get(output, key)
+  if (Object.hasOwn(output, key)) return (output as Readonly<Record<string, unknown>>)[key]
   const map = output as ReadonlyMap<unknown, unknown>
   return tagOf(output) === 'Map' && map.has(key) ? map.get(key) : MISSING
 }
@@ -222,7 +257,7 @@ function fieldOf(output: unknown, key: string): unknown {
 /** Another primitive of the same type may come from another item, if a list was sorted. */
 function isShownAs(field: unknown, shown: unknown): boolean {
   if (shown === MISSING) return false
-  return isObject(field) || typeof field !== typeof shown || Object.is(field, shown)
+  return isObject(field) || typeof field !== typeof shown
 }
 
 /** The largest kinds come first. */
@@ -236,8 +271,17 @@ function byKind(suspects: readonly Suspect[]): Suspect[][] {
   return [...kinds.values()].sort((one, other) => other.length - one.length)
 }
 
-function replaced(value: unknown, fields: readonly Field[], replacement: unknown): unknown {
-  const keys = new Map<object, Set<string>>()
-  for (const { holder, key } of fields) keys.set(holder, (keys.get(holder) ?? new Set()).add(key))
-  return copyData(value, (holder, key, field) => (keys.get(holder)?.has(key) ? replacement : field))
+function keysOf(fields: readonly Field[], earlier = NO_KEYS): Keys {
+  const keys = new Map<object, string[]>()
+  for (const [holder, its] of earlier) keys.set(holder, [...its])
+  for (const { holder, key } of fields) {
+    const its = keys.get(holder)
+    if (its === undefined) keys.set(holder, [key])
+    else its.push(key)
+  }
+  return keys
+}
+
+function replaced(value: unknown, keys: Keys, replacement: unknown): unknown {
+  return copyData(value, { keys, replacement })
 }

@@ -14,7 +14,8 @@ import { type CheckedWrite, checkJsonWrite } from '../values/json-writes.ts'
 import type { KeyValidators, Validated } from '../values/key-validators.ts'
 
 /** A valid value as JSON. */
-interface JsonShout extends CheckedWrite {
+interface JsonShout {
+  readonly write: CheckedWrite
   readonly dates: readonly Path[]
 }
 
@@ -63,13 +64,13 @@ export class ShoutCodec {
 
   #encode(value: unknown): Frames {
     const json = this.#tryJson(value)
-    if (json?.losesDate === false) return this.#framesOf(json)
+    if (json?.write.losesDate === false) return this.#framesOf(json)
 
     try {
       const { sent, isChanged } = this.#validators.strip(this.#group, value)
       // Perhaps only a stripped field was no JSON data.
       const rest = isChanged ? this.#tryJson(sent) : undefined
-      return rest?.losesDate === false ? this.#framesOf(rest) : encodeExactShout(sent)
+      return rest?.write.losesDate === false ? this.#framesOf(rest) : encodeExactShout(sent)
     } catch (error) {
       // JSON takes some values that a call refuses, such as a URL.
       if (json === undefined) throw error
@@ -81,14 +82,15 @@ export class ShoutCodec {
   #tryJson(given: unknown): JsonShout | undefined {
     const dates: Path[] = []
     try {
-      const received = JSON.parse(JSON.stringify(toPlainData(given, refuseBytes, dates)))
-      return { ...checkJsonWrite(this.#validators, this.#group, { given, received, dates }), dates }
+      const received = toPlainData(given, refuseBytes, dates)
+      const write = checkJsonWrite(this.#validators, this.#group, { given, received, dates })
+      return { write, dates }
     } catch {
       return undefined
     }
   }
 
-  #framesOf({ sent, output, dates }: JsonShout): Frames {
+  #framesOf({ write: { sent, output }, dates }: JsonShout): Frames {
     if (dates.length > 0) warnOfDates(this.#lyre, `a shout to ${this.#group}`, dates, output)
     return [utf8(JSON.stringify(sent))]
   }

@@ -32,12 +32,15 @@ export function checkJsonWrite(
 ): CheckedWrite {
   const withDates = dates.length > 0 ? validators.validate(key, copyData(given)) : undefined
   const isKept = stored === undefined ? undefined : fieldsOfStored(stored, received)
-  if (withDates === undefined || withDates.failure !== undefined)
-    return { ...validators.strip(key, received, isKept), losesDate: false }
+  const options = { isKept, isCopy: true }
+  if (withDates === undefined || withDates.failure !== undefined) {
+    const { sent, output, isChanged } = validators.strip(key, received, options)
+    return { sent, output, isChanged, losesDate: false }
+  }
 
   let stripped: Stripped
   try {
-    stripped = validators.strip(key, received, isKept)
+    stripped = validators.strip(key, received, options)
   } catch (error) {
     throw new UsageError(`${(error as Error).message}; ${DATE_REMEDY}`)
   }

@@ -10,7 +10,7 @@ import {
   type SchemaOutput,
   type StandardSchema,
 } from '../../base/standard-schema.ts'
-import { type IsKept, type Stripped, withoutStripped } from '../../base/stripped-fields.ts'
+import { type StripOptions, type Stripped, withoutStripped } from '../../base/stripped-fields.ts'
 import { UsageError } from '../../errors.ts'
 
 /**
@@ -192,7 +192,7 @@ export class KeyValidators {
    * Checks a value that the program writes.
    * @throws UsageError if its key has no validator, or if the validator refuses it.
    */
-  strip(key: string, value: unknown, isKept?: IsKept): Stripped {
+  strip(key: string, value: unknown, { isKept, isCopy = false }: StripOptions = {}): Stripped {
     this.checkKey(key)
     const outputOf = (tried: unknown): unknown => {
       const valid = this.validate(key, tried)
@@ -200,7 +200,11 @@ export class KeyValidators {
       if (isPromise(valid.value)) throw new UsageError(`the validator of ${key} gives a promise`)
       return valid.value
     }
-    return withoutStripped(value, outputOf, { schema: this.schemaOf(key), isKept }) as Stripped
+    return withoutStripped(value, outputOf, {
+      schema: this.schemaOf(key),
+      isKept,
+      isCopy,
+    }) as Stripped
   }
 
   #unnamed(key: unknown): string {
