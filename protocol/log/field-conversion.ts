@@ -13,10 +13,20 @@ export const FIELDS_DEPTH_MAX = 8
 /** Marks the place where something was left out. */
 export const ELLIPSIS = '…'
 
-const KEY_LENGTH_MAX = 255
+export const KEY_LENGTH_MAX = 255
 /** Bytes that are shown of a buffer. */
 const HEX_BYTES_MAX = 256
-const ERROR_KEYS = ['name', 'message', 'stack', 'code', 'cause', 'errors', 'error', 'suppressed']
+/** The fields of an error that come first, also where they are not enumerable. */
+export const ERROR_KEYS = [
+  'name',
+  'message',
+  'stack',
+  'code',
+  'cause',
+  'errors',
+  'error',
+  'suppressed',
+]
 
 /** A value of the fields. */
 export type Part = string | number | boolean | null | Branch

@@ -14,6 +14,7 @@ import {
   partOf,
 } from './field-conversion.ts'
 import { fitEnds } from './middle-cut.ts'
+import { plainJsonOf } from './plain-fields.ts'
 
 /** Data that an application adds to a log text. It may also have errors, maps, sets and bytes. */
 export type LogFields = Readonly<Record<string, unknown>>
@@ -48,34 +49,6 @@ export function convertedJsonFor(fields: LogFields, hide?: Hide): string {
   const part = partOf(fields, hide)
   const isObject = part instanceof Branch && !part.contents.isList
   return fit(isObject ? part : partOf({ value: fields }, hide), BUDGET)
-}
-
-/**
- * The fast path for fields that are few, short and flat, as nearly all are. Undefined for other
- * fields.
- */
-function plainJsonOf(fields: LogFields): string | undefined {
-  try {
-    if (Object.getPrototypeOf(fields) !== Object.prototype) return undefined
-    const keys = Object.keys(fields)
-    if (keys.length > FIELDS_VALUES_MAX) return undefined
-    // A getter could return something else the second time.
-    const copy = { ...fields }
-    let length = 0
-    for (const key of keys) {
-      const value = copy[key]
-      length += key.length
-      if (typeof value === 'string') length += value.length
-      else if (!Number.isFinite(value) && typeof value !== 'boolean' && value !== null) {
-        return undefined
-      }
-    }
-    if (length > BUDGET.bytes) return undefined
-    const json = JSON.stringify(copy)
-    return 3 * json.length <= BUDGET.bytes || utf8(json).length <= BUDGET.bytes ? json : undefined
-  } catch {
-    return undefined
-  }
 }
 
 /** @param budget at least one value, and MARKER_BYTES unless the part needs fewer. */

@@ -28,6 +28,8 @@ export interface LogEntry {
   readonly text?: string | undefined
   /** Encoded at once, so the object may change afterwards. Shortened if it is too large. */
   readonly fields?: LogFields | undefined
+  /** What jsonFor() gives for the fields, if the caller knows it. */
+  readonly json?: string | undefined
 }
 
 /** A record that is encoded in version 2. */
@@ -305,8 +307,8 @@ export class OwnRun implements LogRun {
    * @param at the same by the uptime.
    */
   add(entry: LogEntry, timeMs: number, at: number): void {
-    const { text = '', fields } = entry
-    this.#fresh.push({ entry, timeMs, at, text: textFor(text), json: jsonFor(fields) })
+    const { text = '', fields, json = jsonFor(fields) } = entry
+    this.#fresh.push({ entry, timeMs, at, text: textFor(text), json })
     if (this.#fresh.length === FRESH_MAX) this.settle()
   }
 

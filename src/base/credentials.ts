@@ -104,6 +104,7 @@ interface Search {
 
 /** Created at the first use, because most programs log nothing. */
 let searches: readonly Search[] | undefined
+let anyName: RegExp | undefined
 
 export const CREDENTIALS = new NodeRegistry<Credentials>()
 
@@ -135,11 +136,12 @@ export class Credentials {
 
   maskText(text: string): string {
     if (!text.includes(':') && !text.includes('=')) return text
+    const masked = text.includes('@')
+      ? text.replace(URL_PASSWORD, (_, start: string, value: string) => start + maskOf(value))
+      : text
+    if (!hasName(masked)) return masked
     searches ??= FORMS.map(searchOf)
-    return searches.reduce(
-      (rest, search) => this.#maskForm(rest, search),
-      text.replace(URL_PASSWORD, (_, start: string, value: string) => start + maskOf(value)),
-    )
+    return searches.reduce((rest, search) => this.#maskForm(rest, search), masked)
   }
 
   /** Like maskText(), and also masks the values in the query of a URL. */
@@ -167,11 +169,22 @@ export class Credentials {
   }
 
   #isAmong(names: readonly string[], name: string): boolean {
+    if (!hasName(name)) return false
     const plain = plainName(name)
     if (!names.includes(plain) && !(endsInSecretWord(name) && takesAnyName(names, name)))
       return false
     return !this.#readable.has(plain === LOGIN ? 'password' : plain)
   }
+}
+
+/** Whether a text contains any of the names. Most have none, which saves all other searches. */
+function hasName(text: string): boolean {
+  if (anyName === undefined) {
+    const names = [...FIELDS, LOGIN]
+    const stems = names.filter((name) => !names.some((one) => one !== name && name.includes(one)))
+    anyName = RegExp(stems.map((stem) => [...stem].join('[-_]*')).join('|'), 'i')
+  }
+  return anyName.test(text)
 }
 
 /**

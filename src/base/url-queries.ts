@@ -12,6 +12,7 @@ export function replaceQueryValues(
   text: string,
   replace: (name: string, value: string) => string,
 ): string {
+  if (!text.includes('?')) return text
   const inParameter = (_: string, start: string, name: string, rest: string): string => {
     const end = rest.search(AFTER_URL)
     return start + replace(name, rest.slice(0, end)) + rest.slice(end)

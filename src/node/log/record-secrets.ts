@@ -4,6 +4,7 @@
 
 import type { Hide } from '../../../protocol/log/field-conversion.ts'
 import { convertedJsonFor, type LogFields } from '../../../protocol/log/fields.ts'
+import { plainJsonOf } from '../../../protocol/log/plain-fields.ts'
 import { type Credentials, MASK } from '../../base/credentials.ts'
 import { rereadOwnSecrets, withoutKnownSecrets } from '../../base/secret-redaction.ts'
 import { withoutColours } from './foreign-levels.ts'
@@ -14,6 +15,8 @@ const STRINGS_LINE = /^( +)["'].*["'](?:,| \+)?\r?$/
 interface Content {
   readonly text: string
   readonly fields: LogFields | undefined
+  /** The fields as the record has them. */
+  readonly json: string | undefined
 }
 
 export interface Hider extends Required<Pick<Hide, 'field' | 'item'>> {
@@ -22,8 +25,11 @@ export interface Hider extends Required<Pick<Hide, 'field' | 'item'>> {
   readonly forError?: (() => Hider) | undefined
 }
 
-/** The rules of one node, for the conversion of fields. */
-export function hiderOf(credentials: Credentials): Hider {
+/**
+ * The rules of one node, for the conversion of fields.
+ * @param reread is called for each error.
+ */
+export function hiderOf(credentials: Credentials, reread = rereadOwnSecrets): Hider {
   const field = (key: string, value: unknown): unknown => {
     if (credentials.maskField(key, value) === value) return value
     // `$NAME` says more than a mask.
@@ -47,7 +53,7 @@ export function hiderOf(credentials: Credentials): Hider {
 
   const inErrors = hiderWith((text) => credentials.maskErrorText(text))
   const forError = (): Hider => {
-    rereadOwnSecrets()
+    reread()
     return inErrors
   }
   return Object.assign(
@@ -79,7 +85,8 @@ export function continuationHider(credentials: Credentials): (line: string) => s
 /** Returns the content with `$NAME` or a mask in place of each secret. The record is unchanged. */
 export function withoutSecrets(record: Partial<Content>, hide: Hider): Content {
   const { text = '', fields } = record
-  if (!fields || isFlatAndClean(fields, hide)) return { text: hide(text), fields }
+  const plainJson = fields && plainJsonOf(fields, hide)
+  if (!fields || plainJson !== undefined) return { text: hide(text), fields, json: plainJson }
 
   let hasSecret = false
   let hideText = hide
@@ -105,20 +112,5 @@ export function withoutSecrets(record: Partial<Content>, hide: Hider): Content {
 
   const json = convertedJsonFor(fields, noting(hide))
   // Fields without a secret are not copied, so diagnostics channels get their errors as errors.
-  return { text: hideText(text), fields: hasSecret ? JSON.parse(json) : fields }
-}
-
-/** The fast path for nearly all records, which needs no conversion. */
-function isFlatAndClean(fields: LogFields, hide: Hider): boolean {
-  try {
-    if (Object.getPrototypeOf(fields) !== Object.prototype || 'stack' in fields) return false
-    return Object.entries(fields).every(([key, value]) => {
-      if (Object(value) === value || !Object.is(hide.field(key, value), value)) return false
-      const text = String(value)
-      return hide(key) === key && hide(text) === text
-    })
-  } catch {
-    // A getter has thrown. The conversion copes with that.
-    return false
-  }
+  return { text: hideText(text), fields: hasSecret ? JSON.parse(json) : fields, json }
 }

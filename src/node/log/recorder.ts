@@ -63,13 +63,18 @@ export class Recorder {
   readonly hide: Hider
   readonly #host: Host
   readonly #author: Author
+  /** The rules of `hide`, which read the variables only once for a record. */
+  readonly #hideInRecord: Hider
+  #hasReread = false
   #rereadAt = Number.NEGATIVE_INFINITY
 
   constructor(host: Host, author: Author, level: LogLevel | 'off') {
     this.#host = host
     this.#author = author
     this.level = level
-    this.hide = hiderOf(new Credentials(author.readable))
+    const credentials = new Credentials(author.readable)
+    this.hide = hiderOf(credentials)
+    this.#hideInRecord = hiderOf(credentials, () => this.#reread())
   }
 
   isWanted(level: LogLevel, event: LogEventName): boolean {
@@ -84,7 +89,8 @@ export class Recorder {
     if (!isRecorded && !isObserved) return
 
     const { peer, group = '' } = details
-    const { text, fields } = withoutSecrets(details, this.#hiderFor(level, event))
+    this.#hasReread = false
+    const { text, fields, json } = withoutSecrets(details, this.#hiderFor(level, event))
     if (isRecorded) {
       this.hasImportant ||= level === 'error' || event === 'text'
       this.outlets?.log({
@@ -94,6 +100,7 @@ export class Recorder {
         group,
         text,
         fields,
+        json,
       })
     }
 
@@ -105,15 +112,21 @@ export class Recorder {
   }
 
   #hiderFor(level: LogLevel, event: LogEventName): Hider {
+    const hide = this.#hideInRecord
     // These records quote the errors of the program.
-    if (event === 'warning' || event === 'crash') return this.hide.forError?.() ?? this.hide
+    if (event === 'warning' || event === 'crash') return hide.forError?.() ?? hide
 
     const now = this.#host.clock.now()
     if (level === 'error' || now >= this.#rereadAt) {
       this.#rereadAt = now + REREAD_MS
-      rereadOwnSecrets()
+      this.#reread()
     }
-    return this.hide
+    return hide
+  }
+
+  #reread(): void {
+    if (!this.#hasReread) rereadOwnSecrets()
+    this.#hasReread = true
   }
 
   #isRecorded(level: LogLevel): boolean {

@@ -3,7 +3,9 @@
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import t from 'tap'
+import { convertedJsonFor } from '../../../protocol/log/fields.ts'
 import { decodeLog, encodeLog, jsonFor, type LogFields } from '../../../protocol/log/log.ts'
+import { plainJsonOf } from '../../../protocol/log/plain-fields.ts'
 import { holds } from '../../support/holds.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { NODE } from '../../support/log.ts'
@@ -171,4 +173,18 @@ t.test('a long error keeps its first and last line, and its stack (log.md 4.4)',
     stack: /no space left\n +at convertVideo/,
     output: /no space left$/,
   })
+})
+
+t.test('the fast path gives what the conversion gives (log.md 4.4)', async (t) => {
+  const hide = (text) => text.replace('a', '*')
+  const errors = fc
+    .tuple(fc.string(), fc.jsonValue())
+    .map(([message, cause]) => Object.assign(new Error(message, { cause }), { stack: 'E: 1' }))
+  const values = fc.oneof(fc.jsonValue(), fc.anything(), errors)
+  for (const rules of [undefined, hide]) {
+    holds(t, rules ? 'with a secret' : 'without', fc.dictionary(fc.string(), values), (fields) => {
+      const json = plainJsonOf(fields, rules)
+      return json === undefined || json === convertedJsonFor(fields, rules)
+    })
+  }
 })
