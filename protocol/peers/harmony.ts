@@ -64,14 +64,13 @@ import {
 import { advertisedEndpoint } from './rules/hello-exchange.ts'
 import { addToGroup, handleCommand } from './rules/incoming-messages.ts'
 import { handleHeartbeatCommand } from './rules/indirect-heartbeats.ts'
+import { sendAllLatest, sendLatest, shoutLatest, timeLatest } from './rules/keep-latest.ts'
 import { isEntering } from './rules/member-list-responder.ts'
 import {
   estimateLink,
   requestZreConfirmation,
-  sendAllLatest,
   sendGoodbye,
   sendGroupChange,
-  sendLatest,
   sendZmtpPing,
   sendZrePing,
   shout,
@@ -337,6 +336,7 @@ export class Harmony {
     if (asked !== undefined) {
       estimateLink(state, peer, { mark: asked, roundTripMs, incomingBytes })
       if (!peer.resumable) handleForeignConfirmation(state, peer, asked)
+      if (peer.mailbox.pieceWindow) timeLatest(state, peer, asked.messages, roundTripMs)
     }
     if (isBusy) noteInFlight(state, peer)
 
@@ -537,7 +537,11 @@ export class Harmony {
     isOfProgram?: boolean,
     sender?: string,
   ): number {
-    const count = shout(this.#begin(now), group, content, isOfProgram, sender)
+    const state = this.#begin(now)
+    const count =
+      state.mailboxLimiter.policyOf(group) === 'keep-latest'
+        ? shoutLatest(state, group, content)
+        : shout(state, group, content, isOfProgram, sender)
     if (this.#state.endings.size > 0) this.#applyExitsAndEntries()
     return count
   }

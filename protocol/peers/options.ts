@@ -11,6 +11,10 @@ export type { OverflowPolicy } from './delivery/mailbox-limiter.ts'
 export interface HarmonyLimits extends OutboxLimits {
   /** The largest message that this node can receive. Default: any. */
   readonly messageBytesMax?: number
+  /** The most frames of such a message. Default: any. */
+  readonly messageFramesMax?: number
+  /** Limits the unfinished shouts in pieces of all peers together. Default: any. */
+  readonly unreadBytesMax?: number
   /** Known peers, entered or not. */
   readonly peersMax: number
   /** Groups of one peer. */

@@ -31,6 +31,8 @@ const HEARTBEAT_LIST_PROPERTY = 'X-Lyre-Roll'
 const STATUS_PROPERTY = 'X-Lyre-Status'
 /** The property by which a side says that its program gets no more messages (zmtp.md 11.2). */
 const STOPPING_PROPERTY = 'X-Lyre-Stopping'
+/** The property by which a side says that it takes shouts in pieces (links.md 9.1). */
+const PIECES_PROPERTY = 'X-Lyre-Pieces'
 /** The size of a token. */
 export const TOKEN_BYTES = 32
 const NONCE_BYTES = 16
@@ -224,11 +226,12 @@ export class AcceptingMechanism implements Mechanism {
 }
 
 /** What the other side says about itself in its handshake. */
-export function notesOf(metadata: Metadata): SessionNotes {
+export function notesOf(metadata: Metadata): SessionNotes & { readonly takesPieces: boolean } {
   const status = metadata.get(STATUS_PROPERTY.toLowerCase())
   return {
     stall: status && decodeStallReport(status),
     isStopping: metadata.has(STOPPING_PROPERTY.toLowerCase()),
+    takesPieces: metadata.has(PIECES_PROPERTY.toLowerCase()),
   }
 }
 
@@ -237,6 +240,7 @@ function propertiesOf(session: Uint8Array, notes: SessionNotes = {}): Map<string
     [SESSION_PROPERTY, session],
     [PROGRESS_PROPERTY, NO_BYTES],
     [HEARTBEAT_LIST_PROPERTY, NO_BYTES],
+    [PIECES_PROPERTY, NO_BYTES],
     [STATUS_PROPERTY, encodeStallReport(notes.stall)],
   ])
   return notes.isStopping ? properties.set(STOPPING_PROPERTY, NO_BYTES) : properties

@@ -168,7 +168,9 @@ class SimulatedMeshConnection extends MeshConnection {
     const dialled = this.direction === 'dialled' ? ours : theirs
     const token = continues ? dialled.token : dialled.newToken
     const agreement =
-      token === undefined ? undefined : { continues, token, told, read, ...theirs.notes }
+      token === undefined
+        ? undefined
+        : { continues, token, told, read, takesPieces: true, ...theirs.notes }
     return { type: 'ready', uuid, agreement, claim }
   }
 

@@ -4,11 +4,16 @@
  * keeps the queue of a local interface short.
  */
 
-import { execFileSync } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { sleep } from './contender.ts'
 import { INTERFACE, now } from './link-task.ts'
 
+/** What else happens on a link. */
+export const TROUBLES = ['none', 'pauses', 'upload'] as const
+export type Trouble = (typeof TROUBLES)[number]
+
 export interface LinkConditions {
+  readonly trouble: Trouble
   readonly mbit: number
   /** The congestion control of TCP. */
   readonly control: 'cubic' | 'bbr'
@@ -27,7 +32,20 @@ const SUBNET = '10.9.0'
 const CARRIER_MS = 30_000
 const CARRIER_POLL_MS = 50
 
+const PAUSE_MS = 30
+/** The time between two pauses is between this and three times this. */
+const PAUSE_GAP_MS = 100
+const UPLOAD_PORT = 7_000
+
 let linkCount = 0
+
+const SCREEN = addressOf(ROBOT + 1)
+const WAKE = `const socket = dgram.createSocket('udp4')
+  process.stdin.on('data', () => setTimeout(() => socket.send('', ${UPLOAD_PORT}, '${SCREEN}'), 1))`
+const DOWNLOAD = `net.createServer((socket) => socket.on('error', () => {}).resume()).listen(${UPLOAD_PORT})`
+const UPLOAD = `const upload = () => fs.createReadStream('/dev/zero')
+    .pipe(net.connect(${UPLOAD_PORT}, '${SCREEN}').on('error', () => setTimeout(upload, 100)))
+  upload()`
 
 function shell(script: string): string {
   return execFileSync('sh', ['-ec', script], { encoding: 'utf8' })
@@ -45,6 +63,8 @@ export class NarrowLink {
   readonly mbit: number
   readonly screens: readonly number[]
   readonly #name = `l${++linkCount}`
+  readonly #limit: string
+  readonly #troublemakers: ChildProcess[] = []
 
   constructor(conditions: LinkConditions) {
     const { mbit, memberCount } = conditions
@@ -53,6 +73,7 @@ export class NarrowLink {
 
     const name = this.#name
     const limit = `tbf rate ${mbit}mbit burst ${Math.max(8, mbit)}k latency ${QUEUE_MS}ms`
+    this.#limit = limit
     shell(`ip link add name ${name}-near up type bridge forward_delay 0
       ip link add name ${name}-far up type bridge forward_delay 0
       ip link add name ${name}-out up master ${name}-near type veth peer name ${name}-back
@@ -83,10 +104,44 @@ export class NarrowLink {
     return JSON.parse(shell(`tc -json -statistics qdisc show dev ${this.#name}-out`))[0].bytes
   }
 
+  /** The trouble lasts until close(). */
+  begin(trouble: Trouble): void {
+    if (trouble === 'pauses') void this.#pause()
+    else if (trouble === 'upload') this.#upload()
+  }
+
   close(): void {
+    for (const program of this.#troublemakers) program.kill()
     for (const name of this.#machineNames())
       shell(`ip link delete ${name}; ip netns delete ${name}`)
     for (const part of ['out', 'near', 'far']) shell(`ip link delete ${this.#name}-${part}`)
+  }
+
+  /** A pause is a tiny rate. A datagram wakes the queue afterwards. */
+  async #pause(): Promise<void> {
+    const tc = this.#start(['tc', '-force', '-batch', '-'])
+    const waker = this.#start(this.on(ROBOT, [process.execPath, '-e', WAKE]))
+    const change = (limit: string): void => {
+      if (!tc.killed) tc.stdin?.write(`qdisc change dev ${this.#name}-out root ${limit}\n`)
+    }
+    while (!tc.killed) {
+      await sleep(PAUSE_GAP_MS * (1 + 2 * Math.random()))
+      change('tbf rate 8kbit burst 2k limit 400k')
+      await sleep(PAUSE_MS)
+      change(this.#limit)
+      if (!waker.killed) waker.stdin?.write('\n')
+    }
+  }
+
+  #upload(): void {
+    this.#start(this.on(ROBOT + 1, [process.execPath, '-e', DOWNLOAD]))
+    this.#start(this.on(ROBOT, [process.execPath, '-e', UPLOAD]))
+  }
+
+  #start([file, ...words]: readonly string[]): ChildProcess {
+    const program = spawn(file as string, words, { stdio: ['pipe', 'ignore', 'inherit'] })
+    this.#troublemakers.push(program)
+    return program
   }
 
   /** Without segmentation offload, the queue and the loss see packets of a real size. */

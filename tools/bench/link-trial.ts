@@ -55,7 +55,9 @@ export async function measureLink(
         robot: await open('robot', ROBOT),
       }))
       lastStart = started.catch(() => {})
-      return observe(row, await started, link, seconds)
+      const programs = await started
+      link.begin(conditions.trouble)
+      return observe(row, programs, link, seconds)
     })
   } finally {
     link.close()

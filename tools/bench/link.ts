@@ -6,7 +6,7 @@
 
 import { Command, Option } from 'commander'
 import { type Figures, mediansOf, parseCount, rounded } from './figures.ts'
-import { type LinkConditions, QUEUE_MS } from './link-network.ts'
+import { type LinkConditions, QUEUE_MS, TROUBLES, type Trouble } from './link-network.ts'
 import { findRows, type LinkRow, ROW_NAMES } from './link-rows.ts'
 import { PICTURE_BYTES, STYLES } from './link-task.ts'
 import { measureLink, msOnLink } from './link-trial.ts'
@@ -16,6 +16,7 @@ interface Options {
   readonly row?: string[]
   readonly mbit?: number[]
   readonly lyre?: string[]
+  readonly trouble?: Trouble[]
   readonly bbr?: boolean
   readonly loss?: number
   readonly members: number
@@ -28,6 +29,7 @@ interface Options {
 interface Series {
   readonly row: LinkRow
   readonly mbit: number
+  readonly trouble: Trouble
   readonly rounds: Figures[]
 }
 
@@ -46,6 +48,12 @@ const options = new Command('npm run bench -- link')
   .addOption(new Option('--row <names...>', 'what is measured').choices(ROW_NAMES))
   .option('--mbit <n...>', `the speeds of the link (default: ${SPEEDS_MBIT.join(' ')})`, addCount)
   .option('--lyre <folders...>', 'other builds that are measured, too: packages, or their dist/')
+  .addOption(
+    new Option(
+      '--trouble <kinds...>',
+      'pauses of 30 ms, or an upload of another program (default: all for keep-latest)',
+    ).choices(TROUBLES),
+  )
   .option('--bbr', 'use the congestion control BBR in place of CUBIC, the default of Linux')
   .option('--loss <percent>', 'lose this share of all packets; needs nftables', parseCount)
   .option(
@@ -64,9 +72,9 @@ function addCount(text: string, earlier: readonly number[] = []): number[] {
   return [...earlier, parseCount(text)]
 }
 
-function conditionsAt(mbit: number): LinkConditions {
+function conditionsAt(mbit: number, trouble: Trouble = 'none'): LinkConditions {
   const { bbr, loss = 0, members } = options
-  return { mbit, control: bbr ? 'bbr' : 'cubic', lossPercent: loss, memberCount: members }
+  return { mbit, trouble, control: bbr ? 'bbr' : 'cubic', lossPercent: loss, memberCount: members }
 }
 
 /** A series ends at its first failure, and the others go on. */
@@ -82,7 +90,7 @@ async function measureAll(all: readonly Series[]): Promise<void> {
       if (failed.has(series)) continue
       try {
         series.rounds.push(
-          await measureLink(series.row, conditionsAt(series.mbit), options.seconds),
+          await measureLink(series.row, conditionsAt(series.mbit, series.trouble), options.seconds),
         )
       } catch (error) {
         failed.add(series)
@@ -106,6 +114,16 @@ function cellsOf({ row, rounds }: Series): object {
   }
 }
 
+function nameOf({ row, trouble }: Series): string {
+  return trouble === 'none' ? row.name : `${row.name}, ${trouble}`
+}
+
+function seriesOf(row: LinkRow, mbit: number): Series[] {
+  const usual: readonly Trouble[] = row.name.endsWith('keep-latest') ? TROUBLES : ['none']
+  const troubles = options.trouble ?? usual
+  return troubles.map((trouble) => ({ row, mbit, trouble, rounds: [] }))
+}
+
 function printTable(mbit: number, all: readonly Series[]): void {
   const measured = all.filter((series) => series.mbit === mbit && series.rounds.length > 0)
   const { control, lossPercent, memberCount } = conditionsAt(mbit)
@@ -113,7 +131,7 @@ function printTable(mbit: number, all: readonly Series[]): void {
   console.log(`\n${link}; ${control.toUpperCase()}; screens: ${memberCount}`)
   console.table({
     'a picture on the link': rounded({ 'picture, ms': msOnLink(PICTURE_BYTES, mbit) }),
-    ...Object.fromEntries(measured.map((series) => [series.row.name, cellsOf(series)])),
+    ...Object.fromEntries(measured.map((series) => [nameOf(series), cellsOf(series)])),
   })
 }
 
@@ -129,7 +147,7 @@ async function main(): Promise<void> {
   const rival = rows.find(({ isLyre }) => !isLyre)
   if (options.members > 1 && rival !== undefined)
     throw new Error(`${rival.name} has only one screen here: leave out its row, or --members`)
-  const all = speeds.flatMap((mbit) => rows.map((row): Series => ({ row, mbit, rounds: [] })))
+  const all = speeds.flatMap((mbit) => rows.flatMap((row) => seriesOf(row, mbit)))
   await measureAll(all)
 
   console.log(LEGEND)

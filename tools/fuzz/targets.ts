@@ -18,6 +18,7 @@ import { mdnsTarget } from './mdns.ts'
 import { mqttTarget } from './mqtt.ts'
 import { nodeTarget } from './node.ts'
 import { offersTarget } from './offers.ts'
+import { piecesTarget } from './pieces.ts'
 import { Random } from './random.ts'
 import { addressesTarget, plainTarget, topicsTarget, zapTarget } from './socket-formats.ts'
 import { patternsTarget } from './socket-patterns.ts'
@@ -49,6 +50,7 @@ export const TARGETS: readonly Target[] = [
   leadersTarget,
   mqttTarget,
   statusTarget,
+  piecesTarget,
   devicesTarget,
   offersTarget,
   logBatchesTarget,

@@ -3,6 +3,7 @@
 // Spec: links.md 6.
 
 import type { CountedMessage } from '../../links/bytes-in-flight.ts'
+import type { ShoutCutter } from '../../links/pieces.ts'
 
 /** What this file needs of a waiting message. */
 export interface HeldMessage extends CountedMessage {
@@ -23,11 +24,20 @@ const OVERLOAD_SHARE = 1 / 3
 /** The weight of the newest shout in the moving average of that share. */
 const NEWEST_WEIGHT = 1 / 16
 
+/** A shout of which some pieces have left. */
+interface Begun<Message> {
+  readonly group: string
+  readonly message: Message
+  readonly cutter: ShoutCutter
+}
+
 export class LatestShouts<Message extends HeldMessage> {
   readonly #counts: Counts
   readonly #byGroup = new Map<string, Message>()
   /** By group, the share of recent shouts that have replaced a waiting one. */
   readonly #replacedShares = new Map<string, number>()
+  /** It counts as waiting until its last piece leaves, but nothing replaces it. */
+  begun: Begun<Message> | undefined
   #bytes = 0
 
   constructor(counts: Counts) {
@@ -35,7 +45,7 @@ export class LatestShouts<Message extends HeldMessage> {
   }
 
   get count(): number {
-    return this.#byGroup.size
+    return this.#byGroup.size + (this.begun === undefined ? 0 : 1)
   }
 
   /** The bytes of their content. */
@@ -44,7 +54,7 @@ export class LatestShouts<Message extends HeldMessage> {
   }
 
   get largestBytes(): number {
-    let largest = 0
+    let largest = this.begun?.message.bytes ?? 0
     for (const { bytes } of this.#byGroup.values()) largest = Math.max(largest, bytes)
     return largest
   }
@@ -99,14 +109,33 @@ export class LatestShouts<Message extends HeldMessage> {
     return true
   }
 
+  /** The waiting shout of a group begins to leave in pieces. No other one may have begun. */
+  begin(group: string, cutterOf: (message: Message) => ShoutCutter): void {
+    const message = this.#byGroup.get(group) as Message
+    this.#byGroup.delete(group)
+    this.begun = { group, message, cutter: cutterOf(message) }
+  }
+
+  /** Like take() or drop(), for the shout that has begun. */
+  endBegun(outcome: 'taken' | 'dropped'): void {
+    if (this.begun === undefined) return
+    this.#release(this.begun.message)
+    this.begun = undefined
+    if (outcome === 'taken') this.#counts.sent--
+    else this.#counts.dropped++
+  }
+
   #remove(group: string): Message | undefined {
     const message = this.#byGroup.get(group)
     if (message === undefined) return undefined
-
     this.#byGroup.delete(group)
+    this.#release(message)
+    return message
+  }
+
+  #release(message: Message): void {
     this.#bytes -= message.bytes
     this.#counts.waiting--
     if (--message.referenceCount === 0) this.#counts.waitingBytes -= message.bytes
-    return message
   }
 }

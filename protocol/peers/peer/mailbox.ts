@@ -7,6 +7,7 @@
 
 import { BytesInFlight, OVERHEAD_BYTES } from '../../links/bytes-in-flight.ts'
 import { LinkEstimate, PING_BYTES_ASSUMED, PINGS_PER_WINDOW } from '../../links/link-estimate.ts'
+import type { PieceWindow } from '../../links/piece-window.ts'
 import { COPY_BYTES_MAX } from '../../zmtp/frame-writer.ts'
 import type { SessionToken } from '../../zmtp/session-mechanism.ts'
 import type { ZreCommand } from '../../zre/zre.ts'
@@ -42,6 +43,8 @@ export interface ResendableMessages {
 export interface NetworkPath {
   /** Whether it is known to be fast: within one machine, or simulated without a bandwidth. */
   readonly isUnlimited: boolean
+  /** Whether the peer can put a shout together from pieces. */
+  readonly takesPieces: boolean
 }
 
 /**
@@ -87,6 +90,8 @@ export class Mailbox {
   resumedPosition = 0
   /** Undefined until a shout with the policy `keep-latest` has had to wait. */
   latest: LatestShouts<QueuedMessage> | undefined = undefined
+  /** Undefined until such a shout has been large. */
+  pieceWindow: PieceWindow | undefined = undefined
 
   readonly tracked = new TrackedSends()
 
@@ -138,6 +143,8 @@ export class Mailbox {
    */
   endSession(): number {
     this.estimate = undefined
+    this.pieceWindow = undefined
+    this.latest?.endBegun('dropped')
     this.resendable = undefined
     this.path = undefined
     this.#isOpen = false
@@ -178,7 +185,7 @@ export class Mailbox {
       }
       written.add(message, isCounted)
       wire.send(message, written.sequence)
-      if (this.isPingDue) wire.ping?.()
+      if (message.isTimed || this.isPingDue) wire.ping?.()
     } else {
       queue.push(message)
     }
@@ -193,7 +200,7 @@ export class Mailbox {
    * Returns the next message to write, and updates `sequence`. Undefined if there is none, or if
    * none may leave yet.
    */
-  poll(): ZreCommand | undefined {
+  poll(): (ZreCommand & Pick<QueuedMessage, 'isTimed'>) | undefined {
     const hello = this.#hello
     if (hello !== undefined) {
       this.#hello = undefined
@@ -229,6 +236,11 @@ export class Mailbox {
   /** How many messages were written in this epoch. */
   get writtenCount(): number {
     return this.#written.count - this.#written.epochStart
+  }
+
+  /** How many messages were written or wait, over all epochs. A Mark counts in the same way. */
+  get messageCount(): number {
+    return this.#written.count + this.#queue.count
   }
 
   /** How many messages of the application were written or wait. */

@@ -6,6 +6,7 @@ import type { Uuid } from '../../base/bytes.ts'
 import { NEVER } from '../../base/time.ts'
 import { publicGroups, STARTING_GROUP } from '../../channels/channels.ts'
 import type { Claim, Device } from '../../devices/device.ts'
+import { ShoutAssembler } from '../../links/pieces.ts'
 import { type Headers, type Hello, isObserver, NO_HEADERS, type ZreMessage } from '../../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
 import type { ConnectionId, Outbound } from './connection-states.ts'
@@ -145,6 +146,8 @@ export class PeerRecord {
   hasSearched = false
   /** Its messages that our program has not got, because this node stops (harmony.md 6.13). */
   unhandledCount = 0
+  /** Undefined until it sends a shout in pieces. */
+  assembler: ShoutAssembler | undefined = undefined
   /** Why it cannot be reached, if a reason is known. */
   unreachable: string | undefined = undefined
   /** The code of `unreachable`, while that is set. */
@@ -328,6 +331,7 @@ export class PeerRecord {
     this.sinceAt = sinceAt
     this.hasSearched = false
     this.unhandledCount = 0
+    this.assembler = undefined
     this.status = 0
     this.wantSequence = 0
     this.#groups = undefined
@@ -339,6 +343,12 @@ export class PeerRecord {
   /** Our program has not got one of its messages, because this node stops. */
   countUnhandled(): void {
     this.unhandledCount++
+  }
+
+  /** Returns `assembler`, which the first call creates. */
+  openAssembler(): ShoutAssembler {
+    this.assembler ??= new ShoutAssembler()
+    return this.assembler
   }
 
   // What the peer says about itself.

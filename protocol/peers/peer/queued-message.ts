@@ -5,6 +5,7 @@ import {
   BEHIND_GROUP,
   isOfLog,
   MEMBERS_GROUP,
+  PIECE_GROUP,
   READ_GROUP,
   WAITING_GROUP,
 } from '../../channels/channels.ts'
@@ -23,6 +24,8 @@ export type QueuedMessage = ZreCommand & {
   signal?: Withdrawal
   /** Takes turns with the other senders on a busy link. Missing for the program. */
   sender?: string
+  /** Whether a ZMTP PING has to follow it at once. */
+  isTimed?: boolean
 }
 
 /** Cancels a message while it is still queued. A subset of AbortSignal. */
@@ -66,15 +69,14 @@ export function createMessageCounts(): MessageCounts {
   }
 }
 
+/** The SHOUTs to these groups are part of the protocol. */
+const OWN_GROUPS = new Set([BEHIND_GROUP, MEMBERS_GROUP, PIECE_GROUP, READ_GROUP, WAITING_GROUP])
+/** They all begin with this, which spares most groups the lookup. */
+const TILDE = 0x7e
+
 /** Whether a message came from the application, and so counts in MessageCounts. */
 export function isContent(command: ZreCommand | ZreMessage): boolean {
   if (command.type === 'whisper') return !isOfLog(command.content[0])
   if (command.type !== 'shout') return false
-  const { group } = command
-  return (
-    group !== MEMBERS_GROUP &&
-    group !== BEHIND_GROUP &&
-    group !== WAITING_GROUP &&
-    group !== READ_GROUP
-  )
+  return command.group.charCodeAt(0) !== TILDE || !OWN_GROUPS.has(command.group)
 }

@@ -7,7 +7,8 @@ import { BEHIND_GROUP, WAITING_GROUP } from '../../channels/channels.ts'
 import type { Frames } from '../../zre/zre.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { post, sendLatest, sendZrePing } from './outgoing-messages.ts'
+import { sendLatest } from './keep-latest.ts'
+import { post, sendZrePing } from './outgoing-messages.ts'
 
 const UUID_BYTES = 16
 /** A report names at most this many nodes. */

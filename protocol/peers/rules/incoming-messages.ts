@@ -1,6 +1,8 @@
 // Handles the messages of entered peers.
 // Spec: harmony.md 3.5, 4.1 to 4.3, 4.8 and 4.9; elections.md.
 
+import { WireError } from '../../base/errors.ts'
+import { NEVER } from '../../base/time.ts'
 import {
   BEHIND_GROUP,
   channelOfGroup,
@@ -10,13 +12,15 @@ import {
   STOPPING_GROUP,
   WAITING_GROUP,
 } from '../../channels/channels.ts'
+import { isPiece, type Shout } from '../../links/pieces.ts'
 import type { Frames, ZreMessage } from '../../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from '../elections.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { handleReport, handleWaiting } from './backlog-reports.ts'
+import { dropLatest } from './keep-latest.ts'
 import { handleMembers } from './member-list-responder.ts'
-import { dropLatest, post } from './outgoing-messages.ts'
+import { post } from './outgoing-messages.ts'
 import { startProbe } from './probe-rules.ts'
 import { renew } from './quiet-peer-pings.ts'
 
@@ -104,7 +108,7 @@ export function limitGroups(state: PeerMachineState, newest: PeerRecord): void {
   state.end(peer, { cause: 'refused', reason })
 }
 
-/** A shout to a group that this node has not joined. Five such groups are part of the protocol. */
+/** A shout to a group that this node has not joined. Some such groups are part of the protocol. */
 function handleUnjoinedShout(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -114,11 +118,42 @@ function handleUnjoinedShout(
   else if (group === EXIT_GROUP) startProbe(state, peer, 'goodbye')
   else if (group === BEHIND_GROUP) handleReport(state, peer, content)
   else if (group === WAITING_GROUP) handleWaiting(state, peer)
+  else if (isPiece(group)) handlePiece(state, peer, { group, content })
   else if (group === READ_GROUP) handleRead(peer, content)
   else {
     state.count('shout-after-leave')
     if (state.groups.own.has(STOPPING_GROUP) && channelOfGroup(group) === undefined)
       peer.countUnhandled()
+  }
+}
+
+/** While the unfinished shouts of others are large, a peer gets only its share (links.md 9.2). */
+function handlePiece(state: PeerMachineState, peer: PeerRecord, piece: Shout): void {
+  const {
+    messageBytesMax = NEVER,
+    messageFramesMax = NEVER,
+    unreadBytesMax = NEVER,
+  } = state.options.limits
+  const assembler = peer.openAssembler()
+  let otherBytes = 0
+  for (const other of state.peers.values())
+    otherBytes += other === peer ? 0 : (other.assembler?.bytes ?? 0)
+  const isCrowded = otherBytes > unreadBytesMax / 2
+  const bytesMax = Math.min(
+    messageBytesMax,
+    isCrowded ? unreadBytesMax / state.presentCount : NEVER,
+  )
+
+  try {
+    const shout = assembler.add(piece, { bytesMax, framesMax: messageFramesMax })
+    if (shout === undefined) return
+    if (state.groups.own.has(shout.group))
+      state.effects.push({ type: 'shout', peer: peer.view(), ...shout })
+    else state.count('shout-after-leave')
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error
+    state.count('peer-refused')
+    state.end(peer, { cause: 'refused', reason: error.message })
   }
 }
 

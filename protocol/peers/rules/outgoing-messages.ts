@@ -6,17 +6,11 @@ import { channelOfGroup, isOfLog, READ_GROUP } from '../../channels/channels.ts'
 import { LITTLE_BYTES } from '../../links/links.ts'
 import type { Frames } from '../../zre/zre.ts'
 import { LARGE_BYTES } from '../delivery/long-queues.ts'
-import {
-  CROWDED_SHARE,
-  type OverflowPolicy,
-  POLICY_SHARE,
-  sizeOf,
-} from '../delivery/mailbox-limiter.ts'
+import { type OverflowPolicy, POLICY_SHARE, sizeOf } from '../delivery/mailbox-limiter.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { QueuedMessage, Withdrawal } from '../peer/queued-message.ts'
 import type { Mark } from '../peer/written-messages.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { mustKeep, senderOf } from './backpressure.ts'
 
 /**
  * @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full.
@@ -38,7 +32,10 @@ export function whisper(
   return post(state, peer, message, isOfProgram)
 }
 
-/** @returns how many peers get the message. */
+/**
+ * For groups without the policy `keep-latest`.
+ * @returns how many peers get the message.
+ */
 export function shout(
   state: PeerMachineState,
   group: string,
@@ -56,7 +53,6 @@ export function shout(
     referenceCount: 0,
   }
   const policy = state.mailboxLimiter.policyOf(group)
-  if (policy === 'keep-latest') return shoutLatest(state, group, message)
   if (sender !== undefined) message.sender = sender
 
   let count = 0
@@ -80,71 +76,6 @@ export function shout(
 function showTo(state: PeerMachineState, observer: PeerRecord, message: QueuedMessage): void {
   if (observer.mailbox.full(POLICY_SHARE)) state.count('observer-skipped')
   else post(state, observer, message)
-}
-
-/** Shouts to a group with the policy `keep-latest` (links.md 6). */
-function shoutLatest(state: PeerMachineState, group: string, message: QueuedMessage): number {
-  message.sender = senderOf(group)
-  let count = 0
-  for (const peer of state.groups.members(group) ?? []) {
-    const { mailbox } = peer
-    const weight = peer.isObserver ? 0 : 1
-    mailbox.latest?.handleOffer(group)
-    dropLatest(state, peer, group)
-    if (!mustKeep(state, peer, group, message.bytes) && !mailbox.full(CROWDED_SHARE)) {
-      count += weight * postLatest(state, peer, message)
-      continue
-    }
-
-    mailbox.keepLatest(group, message)
-    if (state.mailboxLimiter.isCrowded(mailbox)) dropLatest(state, peer, group)
-    else count += weight
-    requestConfirmation(state, peer)
-  }
-  return count
-}
-
-function postLatest(state: PeerMachineState, peer: PeerRecord, message: QueuedMessage): number {
-  const count = post(state, peer, message)
-  peer.mailbox.tracked.latest = peer.mailbox.contentCount
-  return count
-}
-
-/** Sends the waiting shouts with the policy `keep-latest` whose turn has come. */
-export function sendLatest(state: PeerMachineState, peer: PeerRecord): void {
-  const { mailbox } = peer
-  if (!mailbox.latest?.count) return
-  for (const group of mailbox.latest.groups()) {
-    const bytes = mailbox.latest.bytesOf(group)
-    if (mustKeep(state, peer, group, bytes) || mailbox.full(CROWDED_SHARE)) continue
-    postLatest(state, peer, mailbox.latest.take(group) as QueuedMessage)
-  }
-  requestConfirmation(state, peer)
-}
-
-/** Sends all waiting shouts with the policy `keep-latest`, because no later turn will come. */
-export function sendAllLatest(state: PeerMachineState): void {
-  for (const peer of state.peers.values()) {
-    const { latest } = peer.mailbox
-    for (const group of latest?.groups() ?? []) {
-      const message = latest?.take(group) as QueuedMessage
-      if (peer.mailbox.push(message)) write(state, peer)
-      peer.mailbox.tracked.latest = peer.mailbox.contentCount
-    }
-  }
-}
-
-/** Drops the shout with the policy `keep-latest` that waits for a peer, if there is one. */
-export function dropLatest(state: PeerMachineState, { mailbox }: PeerRecord, group: string): void {
-  if (mailbox.latest?.drop(group)) state.count('keep-latest')
-}
-
-/** The next turn of a shout comes with an answer, so its PING does not wait for the other peers. */
-function requestConfirmation(state: PeerMachineState, peer: PeerRecord): void {
-  // A peer that is behind says by itself when it has caught up.
-  if (state.slowReceivers.slowsDown(peer)) return
-  if (peer.canAnswerPing) sendZmtpPing(state, peer)
-  else if (peer.isUp) requestZreConfirmation(state, peer)
 }
 
 /**

@@ -8,6 +8,7 @@ import type { ZreMessage } from '../../../protocol/zre/zre.ts'
 import type { Clock } from '../../host/host.ts'
 import type { ConnectionNotice, NodePart } from '../node-part.ts'
 import type { Passage } from '../transport/traffic-counters.ts'
+import { TracedPieces } from './traced-pieces.ts'
 
 /** The fields that all events of the option `wire` have. */
 export interface WireMoment {
@@ -74,6 +75,7 @@ export class WireReporter implements NodePart {
    * goodbye.
    */
   readonly #peers = new Map<ConnectionId, Uuid>()
+  readonly #pieces = new Map<Uuid | null, Record<Passage['direction'], TracedPieces>>()
 
   constructor(
     clock: Clock,
@@ -87,8 +89,12 @@ export class WireReporter implements NodePart {
     this.#report = report
   }
 
-  readonly tap = ({ direction, connection, message, bytes }: Passage): void => {
+  readonly tap = (passage: Passage): void => {
+    const { direction, connection } = passage
     const moment = this.#moment(connection)
+    const shown = this.#piecesOf(moment.peer, passage)[direction].pass(passage)
+    if (shown === undefined) return
+    const { bytes, message } = shown
     this.#report({ type: 'message', ...moment, direction, bytes, message: plain(message) })
   }
 
@@ -110,6 +116,8 @@ export class WireReporter implements NodePart {
         this.#reportConnection(connection, type, change.reason)
         this.#read.delete(connection)
         this.#peers.delete(connection)
+        for (const uuid of this.#pieces.keys())
+          if (uuid === null || this.#harmony.peer(uuid) === undefined) this.#pieces.delete(uuid)
     }
   }
 
@@ -120,6 +128,17 @@ export class WireReporter implements NodePart {
     this.#read.set(read.connection, read.sequence)
     const { sequence } = read
     this.#report({ type: 'confirmed', ...this.#moment(read.connection), sequence })
+  }
+
+  /** A HELLO begins a session, which has none of the earlier pieces. */
+  #piecesOf(
+    peer: Uuid | null,
+    { direction, message }: Passage,
+  ): Record<Passage['direction'], TracedPieces> {
+    const pieces = this.#pieces.get(peer) ?? { in: new TracedPieces(), out: new TracedPieces() }
+    if (message.type === 'hello') pieces[direction] = new TracedPieces()
+    this.#pieces.set(peer, pieces)
+    return pieces
   }
 
   #moment(connection: ConnectionId): WireMoment {
@@ -142,6 +161,7 @@ export class WireReporter implements NodePart {
 /** A message without the fields that it only needs in the queue. */
 function plain(message: ZreMessage): ZreMessage {
   if (!('referenceCount' in message)) return message
-  const { referenceCount: _, bytes: __, ...rest } = message as ZreMessage & Record<string, unknown>
+  const queued = message as ZreMessage & Record<string, unknown>
+  const { referenceCount: _, bytes: __, isTimed: ___, ...rest } = queued
   return rest as ZreMessage
 }

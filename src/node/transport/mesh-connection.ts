@@ -186,6 +186,7 @@ export abstract class MeshConnection
   uuid: Uuid | undefined = undefined
   /** Whether its peer is known, by its HELLO or because it continues an earlier session. */
   known = false
+  takesPieces = false
 
   // Only the methods of this class change the states. They are read-only fields and not getters,
   // because the mesh reads them for each message.
@@ -442,7 +443,8 @@ export abstract class MeshConnection
   }
 
   /** Applies what the handshake settled about resuming the session. */
-  agree({ continues, token, read }: Agreement): void {
+  agree({ continues, token, read, takesPieces = false }: Agreement & SessionOffer): void {
+    this.takesPieces = takesPieces
     this.resumable = true
     this.token = token
     this.confirmed = read
@@ -461,7 +463,7 @@ export abstract class MeshConnection
   send(command: ZreCommand, sequence: number): void {
     const bytes = this.queue(command, sequence)
     const { sent, tap } = this.owner
-    countMessage(sent, command.type, bytes)
+    countMessage(sent, command, bytes)
     const { id } = this
     tap?.({ direction: 'out', connection: id, message: { ...command, sequence }, bytes })
   }

@@ -730,7 +730,7 @@ export class Mesh {
     if (type === 'hello') connection.trust()
     else if (type === 'ping' || type === 'ping-ok') connection.readingSince = undefined
     const { traffic, tap } = this.#options
-    countMessage(traffic.received, type, bytes)
+    countMessage(traffic.received, message, bytes)
     tap?.({ direction: 'in', connection: id, message, bytes })
     this.#handlers.message(id, message, now)
   }
@@ -854,7 +854,7 @@ function fill(connection: MeshConnection, mailbox: Mailbox, bytes: number): bool
     const command = mailbox.poll()
     if (command === undefined) return false
     connection.send(command, mailbox.sequence)
-    if (mailbox.isPingDue) connection.ping()
+    if (command.isTimed || mailbox.isPingDue) connection.ping()
   } while (connection.outputBytes < bytes)
   return true
 }

@@ -1,8 +1,9 @@
 // Counts of the ZRE messages between a node and its peers, and the type of functions that observe
 // each message. A count is only two numbers, because a node may count a million messages a second.
 
+import { PIECE_GROUP } from '../../../protocol/channels/channels.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
-import type { Frames, ZreMessage } from '../../../protocol/zre/zre.ts'
+import type { Frames, ZreCommand, ZreMessage } from '../../../protocol/zre/zre.ts'
 
 /**
  * The commands of ZRE, with the names that metrics use. `unknown` is a received command that this
@@ -54,12 +55,17 @@ export function createTraffic(): Traffic {
   return { received: createCounts(), sent: createCounts() }
 }
 
-/** Counts a message. */
-export function countMessage(counts: Counts, type: ZreMessage['type'], bytes: number): void {
+/** Counts a message. All pieces of a shout count as one. */
+export function countMessage(
+  counts: Counts,
+  message: ZreCommand | ZreMessage,
+  bytes: number,
+): void {
+  const { type } = message
   // Most messages are whispers or shouts, and a fixed property access is faster than
   // `counts[type]`.
   const count = type === 'whisper' ? counts.whisper : type === 'shout' ? counts.shout : counts[type]
-  count.messages++
+  if (type !== 'shout' || message.group !== PIECE_GROUP) count.messages++
   count.bytes += bytes
 }
 

@@ -164,8 +164,8 @@ t.test('each side can say that it is stalled, or stops (zmtp.md 10.2 and 11.2)',
   ])
     pass(from, to)
   t.strictSame([alice.peer, bob.peer].map(notesOf), [
-    { stall: stalls[0], isStopping: false },
-    { stall: stalls[1], isStopping: true },
+    { stall: stalls[0], isStopping: false, takesPieces: true },
+    { stall: stalls[1], isStopping: true, takesPieces: true },
   ])
   t.equal(notesOf(new Map([['x-lyre-status', new Uint8Array(9).fill(2)]])).stall, undefined)
 })
