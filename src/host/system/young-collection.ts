@@ -26,11 +26,18 @@ const BALLAST_BYTES = 31_457_280
 
 type Collect = (options: { readonly type: 'minor' }) => void
 
+interface Heap {
+  readonly collect: Collect
+  usedBytes(): number
+}
+
 let receivedBytes = 0
 let countedSince = 0
 let pausedUntil = 0
 const durations: number[] = []
-let collect: Collect | undefined
+/** Null if the runtime offers no collection of young objects. */
+let heap: Heap | null | undefined
+let usedBytes = 0
 
 /** Call it before each allocation for received data. */
 export function noteReceiveBuffer(bytes: number): void {
@@ -43,21 +50,30 @@ export function noteReceiveBuffer(bytes: number): void {
   countedSince = now
   if (isSlow || now < pausedUntil) return
 
-  collect ??= prepare()
-  collect({ type: 'minor' })
+  if (heap === undefined) heap = prepare()
+  if (heap === null) return
+
+  // Small messages fill the heap faster than their buffers do, so V8 collects often enough.
+  const grownBytes = heap.usedBytes() - usedBytes
+  usedBytes += grownBytes
+  if (grownBytes < 0 || grownBytes > COLLECTION_BYTES) return
+
+  heap.collect({ type: 'minor' })
+  usedBytes = heap.usedBytes()
   const endedAt = performance.now()
   if (durations.push(endedAt - now) < SAMPLE_COUNT) return
   pausedUntil = endedAt + PAUSE_FACTOR * (Math.min(...durations.splice(0)) - USUAL_MS)
 }
 
-/** @returns a function that does nothing if the runtime offers no collection of young objects. */
-function prepare(): Collect {
+function prepare(): Heap | null {
   try {
-    const found = 'bun' in process.versions ? undefined : findCollect()
-    if (found !== undefined) Buffer.allocUnsafeSlow(BALLAST_BYTES)
-    return found ?? (() => {})
+    const collect = 'bun' in process.versions ? undefined : findCollect()
+    if (collect === undefined) return null
+    Buffer.allocUnsafeSlow(BALLAST_BYTES)
+    const { getHeapStatistics } = process.getBuiltinModule('node:v8')
+    return { collect, usedBytes: () => getHeapStatistics().used_heap_size }
   } catch {
-    return () => {}
+    return null
   }
 }
 
