@@ -4,6 +4,7 @@
 // there, and `lyre log` saves its records.
 
 import { isMainThread, workerData } from 'node:worker_threads'
+import { useCompileCache } from './compile-cache.ts'
 import { call } from './program.ts'
 
 /**
@@ -24,6 +25,7 @@ async function main(): Promise<void> {
   }
 
   const { argv, stdin: input, stdout: output, stderr: errors, env: variables } = process
+  useCompileCache(variables)
   // Both streams fail when the terminal is closed. Ignore that, so that the subcommand can still
   // say goodbye to its peers.
   for (const stream of [output, errors]) stream.on('error', () => {})

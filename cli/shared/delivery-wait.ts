@@ -1,6 +1,7 @@
 // Waits until peers have confirmed the messages of a command.
 
 import type { Diagnostics, Peer } from '../../src/index.ts'
+import { askForConfirmations } from '../../src/node/node-internals.ts'
 import type { Visit } from './subcommand-runner.ts'
 
 /**
@@ -8,7 +9,7 @@ import type { Visit } from './subcommand-runner.ts'
  * confirmations.
  */
 const GIVE_UP_MS = 10_000
-const POLL_MS = 20
+const POLL_MS_MAX = 20
 
 /**
  * Waits until each message is confirmed or lost, or no more confirmations can come. There is no
@@ -35,7 +36,8 @@ export async function waitForDelivery(
   let hopelessAt = Number.POSITIVE_INFINITY
   /** The recipients that have exited while the message still waited for them. */
   const absent = new Set([...awaited].filter((uuid) => lyre.peer(uuid) === undefined))
-  for (;;) {
+  askForConfirmations(lyre)
+  for (let pollMs = 2; ; pollMs = Math.min(POLL_MS_MAX, 2 * pollMs)) {
     const open = lyre.diagnostics().peers.filter(isOpen)
     for (const uuid of awaited) {
       const isHere = lyre.peer(uuid) !== undefined
@@ -54,7 +56,7 @@ export async function waitForDelivery(
     const hopeful = open.some((peer) => isOwed(peer) && peer.state !== 'silent')
     hopelessAt = hopeful ? Number.POSITIVE_INFINITY : Math.min(hopelessAt, lyre.clock.now())
     if (lyre.clock.now() - hopelessAt > GIVE_UP_MS) return { confirmed, lost, missing }
-    await pause(POLL_MS)
+    await pause(pollMs)
   }
 }
 

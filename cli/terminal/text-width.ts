@@ -5,7 +5,8 @@
 import { eastAsianWidth } from 'get-east-asian-width'
 import { STYLE } from './control-characters.ts'
 
-const segmenter = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
+/** Created lazily, because that takes some milliseconds and most texts are ASCII. */
+let segmenter: Intl.Segmenter | undefined
 
 /**
  * Text is segmented in windows of this length, because Intl.Segmenter takes quadratic time in
@@ -27,6 +28,7 @@ export function graphemes(text: string): Grapheme[] {
   if (ASCII.test(text)) {
     return Array.from(text, (character, index) => ({ text: character, index, width: 1 }))
   }
+  segmenter ??= new Intl.Segmenter(undefined, { granularity: 'grapheme' })
   const found: Grapheme[] = []
   for (let start = 0; start < text.length; ) {
     let end = start + WINDOW_LENGTH

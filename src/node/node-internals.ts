@@ -36,6 +36,13 @@ export function lifecycleOf(lyre: object): Lifecycle {
   return INTERNALS.require(lyre).core.lifecycle
 }
 
+/** Asks the recipients of the program's messages now, instead of with the next round of PINGs. */
+export function askForConfirmations(lyre: object): void {
+  const { harmony, driver } = INTERNALS.require(lyre).core
+  harmony.lastDeliveries.requestConfirmations()
+  driver.run()
+}
+
 /** What startAsProgram() does with a node when a signal comes. */
 export const SIGNAL_STEPS = { noteSignal, stopAfterSignal, awaitsResult, awaitedBy }
 
