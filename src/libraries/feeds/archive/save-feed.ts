@@ -10,6 +10,7 @@ import {
   UsageError,
 } from '../../kit.ts'
 import { handlerOf } from '../bulk-handler.ts'
+import { OpenFeed } from '../feed.ts'
 import { archiveOptions } from '../options.ts'
 import type { Feed, FeedGap, SaveFeedOptions } from '../types.ts'
 import { FeedArchive } from './archive.ts'
@@ -57,7 +58,9 @@ export async function saveFeedWith(
 
   const lock = new ArchiveLock(lyre.disk, storage, folder)
   const archive = new FeedArchive(lyre, folder, lock)
-  const contacts = new WriterContacts(lyre, folder)
+  const contacts = new WriterContacts(lyre, folder, () =>
+    feed instanceof OpenFeed ? feed.watchUnread() : undefined,
+  )
   const handleGap = (gap: FeedGap): void => archive.handleGap(gap)
   busy.add(folder)
 
@@ -70,7 +73,10 @@ export async function saveFeedWith(
     feed.on('gap', handleGap)
     const own = archiveOptions((uuid, isLacking) => contacts.handleWriter(uuid, isLacking))
     await feed.read(
-      handlerOf((entries, addressing) => archive.save(entries, addressing)),
+      handlerOf((entries, addressing) => {
+        contacts.handleEntries()
+        return archive.save(entries, addressing)
+      }),
       { ...own, signal, from, orderWaitMs, idleMs, revoked },
     )
     await archive.save([])

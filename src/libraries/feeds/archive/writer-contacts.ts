@@ -22,9 +22,14 @@ const SAVE_MS = 1_000
 /** A cron job has said goodbye again by then, so it causes no write. */
 const RETURN_MS = 10_000
 const RETRY_MS = 60_000
+/** A writer is behind if the logger needs longer than this for the entries that it has. */
+const BEHIND_MS = 2_000
 
 /** A number is the time up to which the archive has all entries of a writer that has vanished. */
 export type Contact = 'present' | 'goodbye' | number
+
+/** See `OpenFeed.watchUnread()`. */
+type WatchUnread = () => (() => string[]) | undefined
 
 interface Writer {
   readonly contact: Contact
@@ -53,12 +58,19 @@ export class WriterContacts {
   readonly #timer: ResettableTimer
   readonly #writers = new RecentMap<string, Writer>(WRITERS_MAX)
   readonly #meetings = new Map<Uuid, Meeting>()
+  readonly #watchUnread: WatchUnread
+  readonly #lagTimer: ResettableTimer
+  /** The writers whose newest entries of the last check are still unread. */
+  #unread: (() => string[]) | undefined
+  #behind: readonly string[] = []
   #savedText = ''
   #saving: Promise<void> = Promise.resolve()
 
-  constructor(lyre: Lyre, folder: string) {
+  constructor(lyre: Lyre, folder: string, watchUnread: WatchUnread) {
     this.#scope = Scope.overRestarts(lyre)
     this.#folder = folder
+    this.#watchUnread = watchUnread
+    this.#lagTimer = this.#scope.timer(() => this.#checkLag())
     this.#timer = this.#scope.timer(() => this.#save())
     this.#scope.on(lyre, 'exit', ({ peer, cause }) => this.#handleExit(peer.uuid, cause))
   }
@@ -87,6 +99,11 @@ export class WriterContacts {
     if (before !== 'present') this.#timer.within(before === 'goodbye' ? RETURN_MS : SAVE_MS)
   }
 
+  /** The logger has got entries, and more may follow. */
+  handleEntries(): void {
+    if (!this.#lagTimer.isSet) this.#checkLag()
+  }
+
   /** @param silent present peers that count as vanished, because they do not answer. */
   snapshot(silent: readonly Uuid[] = []): Map<string, Contact> {
     const contacts = new Map<string, Contact>()
@@ -104,6 +121,17 @@ export class WriterContacts {
     if (this.#timer.isSet) this.#save()
     this.#scope.close()
     await this.#saving
+  }
+
+  /** An export from the folder cannot ask the logger whether it is still fetching. */
+  #checkLag(): void {
+    const { lyre } = this.#scope
+    const behind = (this.#unread?.() ?? []).map((name) => savedNameOf(lyre, name))
+    if (behind.join() !== this.#behind.join()) this.#timer.within(0)
+    this.#behind = behind
+
+    this.#unread = this.#watchUnread()
+    if (behind.length > 0 || this.#unread?.().length) this.#lagTimer.within(BEHIND_MS)
   }
 
   #handleExit(uuid: Uuid, cause: string): void {
@@ -129,6 +157,7 @@ export class WriterContacts {
   #save(): void {
     const { disk } = this.#scope.lyre
     const contacts = this.snapshot()
+    for (const name of this.#behind) if (contacts.get(name) === 'present') contacts.set(name, 0)
     // Entries that were on their way, or that a keeper has, may still arrive.
     if ([...this.#writers.values()].some(({ isLacking }) => isLacking?.())) {
       this.#timer.within(RETURN_MS)

@@ -41,7 +41,7 @@ async function begin() {
     logger.cut()
     return startLogger()
   }
-  return { farm, shed, doubts, rebootLogger, wall: () => logger.lyre.clock.wall() }
+  return { farm, shed, doubts, doubtsOf, rebootLogger, wall: () => logger.lyre.clock.wall() }
 }
 
 const NONE = [[], []]
@@ -62,6 +62,16 @@ t.test('a writer that is out of reach is a doubt until it has caught up', async 
   await shed.fetched()
   await farm.run(2_000)
   t.same(await doubts(), NONE)
+})
+
+t.test('a folder has a doubt while its logger is far behind a writer', async (t) => {
+  const { farm, shed, doubtsOf } = await begin()
+  farm.simulation.setLink('shed', 'logger', { bandwidthBytes: 50_000 })
+  await farm.until(Promise.all(numbers(1, 1_000).map(() => shed.feed.append('x'.repeat(1_000)))))
+  await farm.run(8_000)
+  t.same(await doubtsOf({ folder: '/log' }), ['absent shed'])
+  await farm.run(60_000)
+  t.same(await doubtsOf({ folder: '/log' }), [])
 })
 
 t.test('a goodbye leaves no doubt, and the runs of a cron job cause no write', async (t) => {
