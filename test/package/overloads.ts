@@ -135,6 +135,9 @@ const race = await openMap<Passing>(lyre, 'race')
 await race.set('7', passing)
 await race.update('7', (old) => ({ ...old, bib: old.at.length }))
 await race.update('7', (old) => ({ ...old, at: new Date() }))
+const seventh = race.get('7')
+if (seventh) await race.set('8', { ...seventh, bib: 8 })
+await passings.read(({ value }) => passings.append(value))
 // Error: 'getTime'
 race.get('7')?.at.getTime()
 // Error: 'getTime'

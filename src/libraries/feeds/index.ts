@@ -5,7 +5,7 @@
 
 import { createAsyncStore } from '../../host/system/async-store.ts'
 import { systemHost } from '../../host/system/index.ts'
-import type { AsJson, Lyre } from '../kit.ts'
+import type { AsJson, Lyre, PartlyJson } from '../kit.ts'
 import { checkNode } from '../kit.ts'
 import { saveFeedWith } from './archive/save-feed.ts'
 import type { HandlerCalls } from './context.ts'
@@ -62,7 +62,7 @@ export function openFeed<Value = unknown, Input = Value>(
   lyre: Lyre,
   name: string,
   options?: Omit<FeedOptions, 'schema'> & { readonly schema?: undefined },
-): Promise<Feed<AsJson<Value>, Input>>
+): Promise<Feed<AsJson<Value>, PartlyJson<Input>>>
 /** Opens a feed whose readers get what its `schema` returns. */
 export function openFeed<Value = unknown, Input = Value>(
   lyre: Lyre,

@@ -4,7 +4,7 @@
  */
 
 import { sha256 } from '../../host/system/hash.ts'
-import type { AsJson, KeySchemas, Lyre, StandardSchema } from '../kit.ts'
+import type { AsJson, KeySchemas, Lyre, PartlyJson, StandardSchema } from '../kit.ts'
 import { checkNode } from '../kit.ts'
 import { openMapWith } from './open.ts'
 import { readHeld } from './quarantined-entries.ts'
@@ -62,7 +62,7 @@ export function openMap<Value>(
   lyre: Lyre,
   name: string,
   options?: Omit<MapOptions, 'keys'> & { readonly keys?: undefined; readonly schema?: undefined },
-): Promise<SharedMap<{ readonly '*': StandardSchema<Value, AsJson<Value>> }>>
+): Promise<SharedMap<{ readonly '*': StandardSchema<PartlyJson<Value>, AsJson<Value>> }>>
 /** Opens a map whose values are all checked by the option `schema`. */
 export function openMap<Value, Output = Value>(
   lyre: Lyre,
