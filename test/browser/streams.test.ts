@@ -19,6 +19,7 @@ t.test("lyre web gets a camera's pictures only while a tab shows them", async (t
 
   void camera.lyre.every(200, () => camera.lyre.shout('CAMERA', new Uint8Array(20_000)))
   t.match(await camera.next('leave', 'web'), { group: 'CAMERA' })
+  await shows(page, 'Overview', 'Values and files for CAMERA are missing')
   await button('Values').click()
   await shows(page, 'Values', 'Values and files for CAMERA are missing')
 

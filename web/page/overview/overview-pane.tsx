@@ -6,7 +6,7 @@ import type { ViewNode } from '../../shared/view-model.ts'
 import { Settings, withRecentControls } from '../controls/controls-loader.tsx'
 import { Search } from '../operations/list-components.tsx'
 import { useOperator } from '../operations/operations-state.ts'
-import type { PaneProps } from '../shared-components.tsx'
+import { type PaneProps, Unanswered } from '../shared-components.tsx'
 import { CardView } from './card-view.tsx'
 import { type Card, cardsOf, hasValues } from './cards.ts'
 import { PlainNodes } from './plain-nodes.tsx'
@@ -85,6 +85,7 @@ export function OverviewPane(props: PaneProps): VNode {
           Start a program on any machine nearby, or try <code>lyre set temperature 21.5</code>.
         </p>
       )}
+      <Unanswered viewModel={viewModel} />
     </section>
   )
 }
