@@ -22,6 +22,8 @@ const START_BYTES = 64
  * and TextDecoder.
  */
 const SHORT_TEXT = 32
+/** The same for a text that goes into a Writer, which needs no array of its own. */
+const COPIED_TEXT = 256
 /**
  * Above this length, V8 stores a string that is built by appending as a rope, which takes 32 bytes
  * for each part.
@@ -326,22 +328,24 @@ export class Writer {
 
   /** A text with a 1-byte length. It must have at most 255 bytes of UTF-8. */
   text1(text: string): this {
-    const { length } = text
-    if (length > SHORT_TEXT) {
-      const bytes = utf8(text)
-      return this.u8(bytes.length).bytes(bytes)
-    }
-    const start = this.#grow(1 + length)
+    const start = this.#grow(1)
+    this.text(text)
+    this.#bytes[start] = this.#size - start - 1
+    return this
+  }
+
+  /** A text without a length. Copying ASCII is faster than an array of its own from TextEncoder. */
+  text(text: string): this {
+    if (text.length > COPIED_TEXT) return this.bytes(utf8(text))
+    const start = this.#grow(text.length)
     const octets = this.#bytes
-    octets[start] = length
-    for (let index = 0; index < length; index++) {
+    for (let index = 0; index < text.length; index++) {
       const unit = text.charCodeAt(index)
       if (unit > 0x7f) {
         this.#size = start
-        const bytes = utf8(text)
-        return this.u8(bytes.length).bytes(bytes)
+        return this.bytes(utf8(text))
       }
-      octets[start + 1 + index] = unit
+      octets[start + index] = unit
     }
     return this
   }

@@ -10,6 +10,7 @@ import {
   hasCustomToJson,
   hasMembers,
   isError,
+  isLiteral,
   isObject,
   mapFields,
   mapItems,
@@ -97,6 +98,7 @@ class Encoder {
 
   /** @param isConverted whether the value is the result of toJSON(). */
   #encodeObject(value: object, isConverted: boolean): unknown {
+    if (isLiteral(value)) return mapFields(value, this.#encodeAt, escapeKey)
     if (!isConverted && hasCustomToJson(value))
       return this.encode(applyToJson(value, this.#path), true)
     const tag = tagOf(value)

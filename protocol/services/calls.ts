@@ -279,7 +279,7 @@ export function encodeCallMessage(
   }
 
   if (encoded === undefined) return [writer.finish()]
-  return [writer.bytes(utf8(encoded.text)).finish(), ...encoded.frames]
+  return [writer.text(encoded.text).finish(), ...encoded.frames]
 }
 
 /**
