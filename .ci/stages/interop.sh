@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Lyre beside libzmq, czmq, pyzmq, zyre.js and its oldest and newest supported releases. The tests
+# Lyre beside libzmq, czmq, pyzmq, zyre.js and its last release. The tests
 # build those from the history of this clone.
 
 # The tests compile a hub and a client of czmq.

@@ -11,8 +11,6 @@ const BUILDS = join(ROOT, 'dist-releases')
 
 /** Users upgrade from this release, so each change is tested beside it. */
 export const NEWEST_RELEASE = 'e0f5454b'
-/** Nodes from this release on share a network with the current ones. */
-export const OLDEST_SUPPORTED_RELEASE = '352f836e'
 
 /** @returns the folder of the built checkout. */
 export function buildRelease(commit: string): string {
