@@ -7,8 +7,8 @@ import type { Frames } from '../zre/zre.ts'
 
 /** The groups of channels begin with this. */
 const PREFIX = '~lyre/'
-/** The first byte of PREFIX. */
-const TILDE = 0x7e
+/** The first byte of each mark, and of each group of Lyre's own. Most messages have another. */
+export const TILDE = 0x7e
 /**
  * The longest name of a channel, in bytes. An `open` mark has to fit the name, the group prefix and
  * a uuid into one frame.

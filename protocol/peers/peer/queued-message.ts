@@ -7,6 +7,7 @@ import {
   MEMBERS_GROUP,
   PIECE_GROUP,
   READ_GROUP,
+  TILDE,
   WAITING_GROUP,
 } from '../../channels/channels.ts'
 import type { ZreCommand, ZreMessage } from '../../zre/zre.ts'
@@ -71,8 +72,6 @@ export function createMessageCounts(): MessageCounts {
 
 /** The SHOUTs to these groups are part of the protocol. */
 const OWN_GROUPS = new Set([BEHIND_GROUP, MEMBERS_GROUP, PIECE_GROUP, READ_GROUP, WAITING_GROUP])
-/** They all begin with this, which spares most groups the lookup. */
-const TILDE = 0x7e
 
 /** Whether a message came from the application, and so counts in MessageCounts. */
 export function isContent(command: ZreCommand | ZreMessage): boolean {

@@ -3,7 +3,12 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/channel-table.ts'
-import { encodeMark, groupOfChannel, isChannelName } from '../../../protocol/channels/channels.ts'
+import {
+  encodeMark,
+  groupOfChannel,
+  isChannelName,
+  TILDE,
+} from '../../../protocol/channels/channels.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Content } from '../../base/message-content.ts'
@@ -171,7 +176,7 @@ export class Channels {
 
   /** Escapes an application whisper that the peer would otherwise mistake for a channel message. */
   wrap(uuid: Uuid, frames: Frames): Frames {
-    return this.#book.wrap(uuid, frames)
+    return frames[0]?.[0] === TILDE ? this.#book.wrap(uuid, frames) : frames
   }
 
   /**
@@ -179,6 +184,9 @@ export class Channels {
    * @returns the event for the program, or undefined if a channel has taken it.
    */
   take(event: ReceivedMessage): ReceivedMessage | undefined {
+    const first = event.type === 'shout' ? event.group.charCodeAt(0) : event.content[0]?.[0]
+    if (first !== TILDE) return event
+
     const { peer } = event
     this.#peer = peer
     if (event.type === 'shout')
