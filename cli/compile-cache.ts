@@ -10,9 +10,9 @@ const SHARED_MODE = 0o022
 
 /** Does nothing before Node.js 22.8, or if the user has no folder for it. */
 export function useCompileCache(variables: Variables): void {
-  if (module.enableCompileCache === undefined) return
-  const folder = cacheFolderOf(variables)
-  if (folder !== undefined) module.enableCompileCache(folder)
+  const { enableCompileCache } = module as { enableCompileCache?(folder: string): unknown }
+  const folder = enableCompileCache && cacheFolderOf(variables)
+  if (folder !== undefined) enableCompileCache?.(folder)
 }
 
 /**

@@ -95,7 +95,9 @@ export function isJsonScalar(value: unknown): value is string | number | boolean
  */
 export function isLiteral(value: unknown): value is Readonly<Record<string, unknown>> {
   if (!isObject(value) || Object.getPrototypeOf(value) !== Object.prototype) return false
-  return !('toJSON' in value) && !(Symbol.toStringTag in value)
+  // A proxy may have these although `in` denies it.
+  const members = value as { readonly toJSON?: unknown; readonly [Symbol.toStringTag]?: unknown }
+  return members.toJSON === undefined && members[Symbol.toStringTag] === undefined
 }
 
 function isLostInJson(value: object): boolean {

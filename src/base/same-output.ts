@@ -22,7 +22,6 @@ export function isSameOutput(first: unknown, again: unknown, other: unknown, dep
   const isShallow = depth <= JSON_DEPTH_MAX
   const keys = isShallow ? commonKeysOf(first, other) : undefined
   if (keys !== undefined && (again === first || again === other || commonKeysOf(first, again))) {
-    const [one, two, three] = [first, again, other] as [Fields, Fields, Fields]
     for (const key of keys)
       if (!isSameOutput(one[key], two[key], three[key], depth + 1)) return false
     return true

@@ -194,13 +194,13 @@ t.test("an error in a logger's JSON loses its request, and keeps its details", a
     return result
   }
 
-  t.same(fieldsOf({ err }), { err: details })
-  t.same(fieldsOf(err), details)
-  t.same(fieldsOf({ all: [{ stack: 'Error: 401', options: { headers } }] }), {
+  t.strictSame(fieldsOf({ err }), { err: details })
+  t.strictSame(fieldsOf(err), details)
+  t.strictSame(fieldsOf({ all: [{ stack: 'Error: 401', options: { headers } }] }), {
     all: [{ stack: 'Error: 401' }],
   })
   const served = { request: { headers: { host: 'pi' } } }
-  t.same(fieldsOf(served), served)
+  t.strictSame(fieldsOf(served), served)
 })
 
 t.test('the difference that a failed assertion prints has no credential', async (t) => {
