@@ -123,7 +123,7 @@ async function run(t: Test, { text }: Program): Promise<string[]> {
 t.test(
   'the Lazy Pirate gets its reply from the load balancer, although a worker dies',
   async (t) => {
-    const path = 'docs/reference/socket-patterns.md'
+    const path = 'examples/zeromq/README.md'
     const programs = programsOf(path, read(path)).map(({ text }) => text)
     const partOf = (mark: string, pattern: RegExp) =>
       pattern.exec(programs.find((text) => text.includes(mark)) ?? '')?.[0] ?? ''
