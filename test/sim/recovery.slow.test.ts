@@ -1,5 +1,5 @@
 /**
- * The times of recovery in docs/reference/benchmarks.md. With LYRE_RUNS, each way gets each kind of
+ * The times of recovery in tools/bench/README.md. With LYRE_RUNS, each way gets each kind of
  * outage for an hour, too.
  */
 

@@ -1,6 +1,6 @@
 /**
  * How lost packets delay whispers in the simulator: `npm run bench -- loss` prints a table of
- * docs/reference/benchmarks.md. It runs in virtual time, so the results are the same on each
+ * tools/bench/README.md. It runs in virtual time, so the results are the same on each
  * machine.
  */
 

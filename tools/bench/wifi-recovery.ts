@@ -37,7 +37,7 @@ const WAYS: Readonly<Record<string, Way>> = {
   scan: () => ({ scan: true }),
 }
 
-/** Prints a table of docs/reference/benchmarks.md. */
+/** Prints a table of tools/bench/README.md. */
 export async function printRecovery(): Promise<void> {
   console.log('| Discovery | 802.11g | 802.11n |\n|---|---|---|')
   for (const [name, way] of Object.entries(WAYS)) {

@@ -1,7 +1,7 @@
 /**
  * Many nodes on one simulated access point: `npm run bench -- wifi`. `figures` prints the load of
  * idle nodes and of sensors, `start` how soon nodes meet that start at once, and `table` and
- * `recovery` the tables of docs/reference/benchmarks.md. Everything runs in virtual time, so the
+ * `recovery` the tables of the benchmarks. Everything runs in virtual time, so the
  * results are the same on each machine.
  */
 

@@ -1,6 +1,6 @@
 /**
  * What maps cost in a crowd and at their limits. The names of the assertions have the figures of
- * docs/reference/benchmarks.md.
+ * tools/bench/README.md.
  */
 
 import t from 'tap'
