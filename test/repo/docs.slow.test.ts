@@ -217,8 +217,8 @@ t.test('the page about the API has each method, option, event and error', async 
   )
 })
 
-t.test('the table of codes has each code', async (t) => {
-  const page = read('docs/reference/codes.md')
+t.test('the tables of codes have each code', async (t) => {
+  const page = read('docs/reference/codes.md') + read('src/node/diagnostics/findings.md')
   const [, union = ''] =
     /type FindingCode =(.*?)\n\n/s.exec(read('src/node/warnings/finding.ts')) ?? []
   const lines = read('cli/subcommands/doctor/diagnosis.ts').match(/\bcode: .*'/g) ?? []

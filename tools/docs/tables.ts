@@ -1,10 +1,10 @@
 /**
- * The pages of the reference that are generated from the code. `npm run tables` writes them, and a
+ * The pages that are generated from the code. `npm run tables` writes them, and a
  * test keeps them current.
  */
 
 import { readFileSync } from 'node:fs'
-import { relative } from 'node:path/posix'
+import { dirname, relative } from 'node:path/posix'
 import { PassThrough } from 'node:stream'
 import type { Command, Option } from 'commander'
 import { createProgram } from '../../cli/program.ts'
@@ -21,6 +21,8 @@ import { formatMarkdown } from './markdown.ts'
 
 const NOTICE = 'This page is generated from the code by `npm run tables`.'
 const NETWORK = 'Network:'
+const DOCTOR_PAGE = 'src/node/diagnostics/findings.md'
+const VERDICT_TABLES_PAGE = 'src/fleet/verdict/findings.md'
 const PLACES = new Map([
   ['status', 'S'],
   ['event', 'W'],
@@ -76,16 +78,23 @@ the crashes and losses that it injects itself.
 
 ## Look up a finding
 
-The tables below show which commands a finding fails. Under *Fails if new*, a finding that existed
-before the command only causes a warning. A command that is not in a row ignores that finding.
+[The table of findings](../../${VERDICT_TABLES_PAGE}) shows which commands each finding fails.
 ${NOTICE}`
+
+const VERDICT_TABLES_INTRODUCTION = `# The findings of a verdict
+
+These tables show which commands a finding [fails](../../../docs/reference/verdicts.md). Under
+*Fails if new*, a finding that existed before the command only causes a warning. A command that is
+not in a row ignores that finding. ${NOTICE}`
 
 /** The text of each page, by its path. */
 export async function generatedPages(): Promise<Map<string, string>> {
   return new Map([
     ['docs/reference/flags.md', formatMarkdown(await flagsPage())],
     ['docs/reference/codes.md', formatMarkdown(codesPage())],
-    ['docs/reference/verdicts.md', formatMarkdown(verdictsPage())],
+    ['docs/reference/verdicts.md', formatMarkdown(`${VERDICTS_INTRODUCTION}\n`)],
+    [VERDICT_TABLES_PAGE, formatMarkdown(verdictTablesPage())],
+    [DOCTOR_PAGE, formatMarkdown(doctorPage())],
     ['lyre.schema.json', `${JSON.stringify(jsonSchema(), undefined, 2)}\n`],
   ])
 }
@@ -118,6 +127,7 @@ async function flagsPage(): Promise<string> {
     `\`${option.flags}\``,
     help.optionDescription(option).replaceAll(/\s+/g, ' ').replaceAll(/[*_<]/g, '\\$&'),
   ]
+  const nameOf = ({ long }: Option) => `\`${long}\``
   const keyOf = (option: Option) => rowOf(option).join()
 
   const [, peers] = commands.find(([name]) => name === 'lyre peers') as [string, Subcommand]
@@ -130,36 +140,24 @@ async function flagsPage(): Promise<string> {
     return { hasNetwork, lacking, flags: flags.filter((flag) => !hasNetwork || !isOfNetwork(flag)) }
   }
 
-  // A row that several commands have stands once, under the first of them.
-  const firstWith = new Map<string, string>()
   const sections = commands.flatMap(([name, command]) => {
     if (flagsOf(command).length === 0) return []
 
     const { hasNetwork, lacking, flags } = ownFlagsOf(command)
-    const own = flags.filter((flag) => !firstWith.has(keyOf(flag)))
-    const origins = new Set(flags.flatMap((flag) => firstWith.get(keyOf(flag)) ?? []))
-    const repeats = Array.from(origins, (origin) => {
-      const same = flags.filter((flag) => firstWith.get(keyOf(flag)) === origin)
-      const link = `[${origin.slice('lyre '.length)}](#${origin.replaceAll(' ', '-')})`
-      return `${same.map(({ long }) => `\`${long}\``).join(', ')} as for ${link}`
-    })
-    for (const flag of own) firstWith.set(keyOf(flag), name)
-
     const terms = command.registeredArguments.map((one) => help.argumentTerm(one).toUpperCase())
     const sentences = [
       `\`${[name, ...terms].join(' ')}\`: ${command.description()}.`,
-      ...(repeats.length === 0 ? [] : [`It takes ${repeats.join('; ')}.`]),
-      ...(hasNetwork ? lacking.map(({ long }) => `It has no \`${long}\`.`) : []),
+      ...(flags.length === 0 ? [] : [`It takes ${flags.map(nameOf).join(', ')}.`]),
+      ...(hasNetwork ? lacking.map((flag) => `It has no ${nameOf(flag)}.`) : []),
       ...(hasNetwork ? [] : ['It has no other network flags.']),
     ]
-    const table = own.length === 0 ? [] : [tableOf(['Flag', 'Meaning'], own.map(rowOf))]
-    return [`## ${name}`, sentences.join(' '), ...table]
+    return [`## ${name}`, sentences.join(' ')]
   })
 
   const networkRows = network.map((flag) => [...rowOf(flag), `\`${peers.variableFor(flag)}\``])
   return `${[
     '# Flags',
-    `[Command line](command-line.md) explains the commands, their variables and their exit codes. Each command except \`completion\` also takes \`--json\`.\n${NOTICE}`,
+    `This page explains the flags that most commands share, and names the others. \`lyre COMMAND --help\` explains each of those, with its default and examples. [Command line](command-line.md) explains the commands, their variables and their exit codes. Each command except \`completion\` also takes \`--json\`.\n${NOTICE}`,
     '## Network flags',
     'A command has these flags unless its section says otherwise.',
     tableOf(['Flag', 'Meaning', 'Variable'], networkRows),
@@ -167,7 +165,7 @@ async function flagsPage(): Promise<string> {
   ].join('\n\n')}\n`
 }
 
-function verdictsPage(): string {
+function verdictTablesPage(): string {
   const source = readFileSync(new URL('../../src/fleet/verdict/table.ts', import.meta.url), 'utf8')
   const entries = source.matchAll(/^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}'?([a-z-]+)'?: \{/gm)
 
@@ -179,8 +177,8 @@ function verdictsPage(): string {
   }
 
   const heads = ['Finding', 'Fails', 'Fails if new', 'Warns']
-  const texts = sections.map(({ title, rows }) => `### ${title}\n\n${tableOf(heads, rows)}`)
-  return `${[VERDICTS_INTRODUCTION, ...texts].join('\n\n')}\n`
+  const texts = sections.map(({ title, rows }) => `## ${title}\n\n${tableOf(heads, rows)}`)
+  return `${[VERDICT_TABLES_INTRODUCTION, ...texts].join('\n\n')}\n`
 }
 
 function rowOfFinding(comment: string, kind: Kind): string[] {
@@ -194,25 +192,42 @@ function rowOfFinding(comment: string, kind: Kind): string[] {
 }
 
 function codesPage(): string {
-  const source = readFileSync(new URL('../../src/node/warnings/codes.ts', import.meta.url), 'utf8')
-  const parts = source.matchAll(/^ {2}\/\/ (.+)\.\n([\s\S]*?)(?=^ {2}\/\/ |^\})/gm)
-  const sections = Array.from(parts, ([, title, body = '']) => {
-    const entries = body.matchAll(/\/\*\*([\s\S]*?)\*\/\n([^/]+)/g)
-    const rows = Array.from(entries, ([, comment = '', members = '']) =>
-      rowOfCodes(comment, members),
-    )
-    return `## ${title}\n\n${tableOf(['Code', 'In', 'Severity', 'Meaning'], rows)}`
-  })
   return `${[
     '# Codes',
-    `The codes of all problems, warnings and findings. [Troubleshooting](../guide/troubleshooting.md) says how to find them. ${NOTICE}`,
+    `The codes of all problems and warnings. [Troubleshooting](../guide/troubleshooting.md) says how to find them. \`lyre doctor\` has [further findings](../../${DOCTOR_PAGE}), and explains each one that it prints. ${NOTICE}`,
     'The column *In* says where a code appears: in `lyre status` (S), as the event `warning` (W), as a finding of `lyre doctor` and `findingsOf()` (D), or as a finding about the\nmachine, which only `lyre doctor` has (M). A finding that has the severity *problem* for 15 s is also in `lyre status`. A *loss* stays for a day after the last one.',
-    ...sections,
+    ...sectionsOfCodes('docs/reference', (members) => !isOnlyOfDoctor(members)),
   ].join('\n\n')}\n`
 }
 
+function doctorPage(): string {
+  return `${[
+    '# The findings of the doctor',
+    `\`lyre doctor\` has these findings besides [the problems and warnings](../../../docs/reference/codes.md). \`findingsOf()\` also returns those with a D, but not those about the machine (M). ${NOTICE}`,
+    ...sectionsOfCodes(dirname(DOCTOR_PAGE), isOnlyOfDoctor),
+  ].join('\n\n')}\n`
+}
+
+/** The tables of the codes whose declarations `isWanted` accepts, for a page in `folder`. */
+function sectionsOfCodes(folder: string, isWanted: (members: string) => boolean): string[] {
+  const source = readFileSync(new URL('../../src/node/warnings/codes.ts', import.meta.url), 'utf8')
+  const parts = source.matchAll(/^ {2}\/\/ (.+)\.\n([\s\S]*?)(?=^ {2}\/\/ |^\})/gm)
+  return Array.from(parts).flatMap(([, title, body = '']) => {
+    const rows = Array.from(body.matchAll(/\/\*\*([\s\S]*?)\*\/\n([^/]+)/g))
+      .filter(([, , members = '']) => isWanted(members))
+      .map(([, comment = '', members = '']) => rowOfCodes(comment, members, folder))
+    const table = tableOf(['Code', 'In', 'Severity', 'Meaning'], rows)
+    return rows.length === 0 ? [] : [`## ${title}\n\n${table}`]
+  })
+}
+
+/** Whether only `lyre doctor` and `findingsOf()` report the codes of these declarations. */
+function isOnlyOfDoctor(members: string): boolean {
+  return !/'(status|event)'/.test(members)
+}
+
 /** Codes that follow each other without a comment share a row. */
-function rowOfCodes(comment: string, members: string): string[] {
+function rowOfCodes(comment: string, members: string, folder: string): string[] {
   const [meaning = '', page] = comment
     .replaceAll(/\n +\*/g, '')
     .trim()
@@ -221,7 +236,7 @@ function rowOfCodes(comment: string, members: string): string[] {
   const [, severities = ''] = /Code<[^,>]+,?([^>]*)>/.exec(members) ?? []
   const wordsOf = (union: string): string[] => union.match(/[a-z]+/g) ?? []
   const shown = [...PLACES].filter(([place]) => members.includes(`'${place}'`))
-  const more = page === undefined ? '' : ` [More](${relative('docs/reference', page)})`
+  const more = page === undefined ? '' : ` [More](${relative(folder, page)})`
   return [
     codes.join(', '),
     shown.map(([, letter]) => letter).join(' '),

@@ -54,7 +54,11 @@ export function declareRead(subcommand: Subcommand): void {
     ['--from <place>', 'move the position to start, now, or the id of an entry', String],
     ['--peek', 'only look, and leave the position as it is'],
     ['--revoked <action>', 'show or skip the entries of revoked devices', parseRevoked],
-    ['--order-wait <duration>', 'then read on behind entries of absent nodes', parseWait],
+    [
+      '--order-wait <duration>',
+      'how long to wait for older entries that only offline nodes have',
+      parseWait,
+    ],
     KEEPER_FLAG,
   ]).addHelpText(
     'after',

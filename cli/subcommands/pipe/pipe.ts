@@ -36,7 +36,11 @@ export function declare(subcommand: Subcommand): void {
   withJsonLimit(withMetrics(withHeaders(withGroups(withName(subcommand)))), 'a command or a call')
     .usage('[options] [-- command...]')
     .argument('[command...]', 'a program to run, and its arguments, after --')
-    .option('--want <key>', 'get only the values of this key; room/* is a beginning', listed)
+    .option(
+      '--want <key>',
+      'get only the values of this key; room/* matches all keys that begin with room/',
+      listed,
+    )
     .option('--want-nothing', 'get no values, except those of --want')
 
   withNetwork(withJson(subcommand, 'accepted and not needed: it always writes JSON')).addHelpText(

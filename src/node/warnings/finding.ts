@@ -6,7 +6,7 @@
  */
 export type Severity = 'problem' | 'warning' | 'note' | 'ok'
 
-/** The codes of all findings. docs/reference/codes.md explains each. */
+/** The codes of all findings. docs/reference/codes.md leads to each. */
 export type FindingCode =
   | 'no-interface'
   | 'interface-used'
