@@ -78,8 +78,8 @@ t.test('the alerts use existing metrics and labels', async (t) => {
   for (const expression of expressions) t.same(complaintsOf(expression), [], expression)
 })
 
-t.test('the guide has a line for each metric, with its type, labels and meaning', async (t) => {
-  const guide = readFileSync(`${FOLDER}/../reference/observability.md`, 'utf8')
+t.test('the list of metrics has a line for each, with its type, labels and meaning', async (t) => {
+  const guide = readFileSync(`${FOLDER}/metrics.md`, 'utf8')
   const rows = Object.entries(MEANINGS).map(([name, { type, labels, help }]) => {
     const told = labels.map((label) => `\`${label}\``).join(', ')
     return `| \`${name}\` | ${type} | ${told} | ${help} |`

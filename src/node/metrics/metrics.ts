@@ -1,5 +1,5 @@
 // The metrics of a node, with names, units and labels as Prometheus wants them. meter.ts finds
-// their values. docs/reference/observability.md lists all metrics.
+// their values. docs/monitoring/metrics.md lists all metrics.
 
 /** The labels of a sample, such as `{ direction: 'in', command: 'shout' }`. */
 export type MetricLabels = Readonly<Record<string, string>>
