@@ -9,7 +9,7 @@ import { newFolder } from '../support/folders.ts'
 import { type Machine, Network } from './network.ts'
 import { hearEachOther, meet, settle, type Talker, talk } from './talker.ts'
 
-const PAGE = readFileSync('docs/reference/networks.md', 'utf8')
+const PAGE = readFileSync('examples/isolated-clients.md', 'utf8')
 const RECIPE = PAGE.slice(PAGE.indexOf('## Isolated clients'))
 const SETTINGS = Array.from(RECIPE.matchAll(/`([A-Z]\w+\s\w+)`/g), ([, line]) => line)
 const [LOOP] = RECIPE.match(/^while true.*/m)
