@@ -9,8 +9,7 @@ import { newFolder } from '../support/folders.ts'
 import { type Machine, Network } from './network.ts'
 import { hearEachOther, meet, settle, type Talker, talk } from './talker.ts'
 
-const PAGE = readFileSync('examples/isolated-clients.md', 'utf8')
-const RECIPE = PAGE.slice(PAGE.indexOf('## Isolated clients'))
+const RECIPE = readFileSync('examples/isolated-clients.md', 'utf8')
 const SETTINGS = Array.from(RECIPE.matchAll(/`([A-Z]\w+\s\w+)`/g), ([, line]) => line)
 const [LOOP] = RECIPE.match(/^while true.*/m)
 const [HUB, CLIENT] = RECIPE.match(/^lyre chat .*/gm)

@@ -38,6 +38,7 @@ const pages = [
   'CHANGELOG.md',
   'SECURITY.md',
   'examples/greenhouse/README.md',
+  ...JSON.parse(readFileSync('tools/docs/linked-pages.json', 'utf8')),
   ...['docs/guide', 'docs/reference', 'protocol'].flatMap((folder) => filesIn(folder, /\.md$/)),
 ]
 
@@ -52,7 +53,7 @@ function withSiteLinks(path, text) {
 for (const folder of [SOURCE, 'dist-site']) rmSync(folder, { recursive: true, force: true })
 for (const path of pages) {
   // The specifications are for implementers, and would crowd out the guide in the search.
-  const head = path.startsWith('protocol/') ? UNSEARCHED : ''
+  const head = /^protocol\/|\/cases\.md$/.test(path) ? UNSEARCHED : ''
   const text = withSiteLinks(path, readFileSync(path, 'utf8'))
   write(path.replace(/README\.md$/, 'index.md'), head + text)
 }
