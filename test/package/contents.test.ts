@@ -16,7 +16,7 @@ const ALLOWED = [
   /^(docs\/(guide|reference)|protocol\/([a-z]+|peers\/peer))\/[a-z0-9-]+\.md$/,
   /^(docs\/(guide|reference)|examples\/greenhouse)\/README\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml|md)$/,
-  /^(cli|sim|src|web)\/([a-z]+\/){0,2}(cases|findings)\.md$/,
+  /^(cli|sim|src|web)\/([a-z]+\/){0,2}(cases|findings|flags)\.md$/,
   /^(tools\/bench\/README|examples\/(zeromq\/)?[A-Za-z-]+)\.md$/,
   /^examples\/[a-z-]+\.(ts|html)$/,
   /^examples\/(greenhouse|doorbell(\/src)?|starter(\/src|\/test)?)\/[a-z.-]+\.(ts|jsonc?|yml)$/,

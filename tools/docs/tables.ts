@@ -21,6 +21,7 @@ import { formatMarkdown } from './markdown.ts'
 
 const NOTICE = 'This page is generated from the code by `npm run tables`.'
 const NETWORK = 'Network:'
+const COMMAND_FLAGS_PAGE = 'cli/flags.md'
 const DOCTOR_PAGE = 'src/node/diagnostics/findings.md'
 const VERDICT_TABLES_PAGE = 'src/fleet/verdict/findings.md'
 const PLACES = new Map([
@@ -89,8 +90,10 @@ not in a row ignores that finding. ${NOTICE}`
 
 /** The text of each page, by its path. */
 export async function generatedPages(): Promise<Map<string, string>> {
+  const flags = await flagsPages()
   return new Map([
-    ['docs/reference/flags.md', formatMarkdown(await flagsPage())],
+    ['docs/reference/flags.md', formatMarkdown(flags.shared)],
+    [COMMAND_FLAGS_PAGE, formatMarkdown(flags.byCommand)],
     ['docs/reference/codes.md', formatMarkdown(codesPage())],
     ['docs/reference/verdicts.md', formatMarkdown(`${VERDICTS_INTRODUCTION}\n`)],
     [VERDICT_TABLES_PAGE, formatMarkdown(verdictTablesPage())],
@@ -105,7 +108,7 @@ function tableOf(heads: readonly string[], rows: readonly (readonly string[])[])
   return [lineOf(heads), `|${'---|'.repeat(heads.length)}`, ...rows.map(lineOf)].join('\n')
 }
 
-async function flagsPage(): Promise<string> {
+async function flagsPages(): Promise<{ shared: string; byCommand: string }> {
   const io = { output: new PassThrough(), variables: {} }
   const call = { io, exitCode: 0 } as unknown as Call
   // For the completion, the command loads the flags of all subcommands.
@@ -127,7 +130,6 @@ async function flagsPage(): Promise<string> {
     `\`${option.flags}\``,
     help.optionDescription(option).replaceAll(/\s+/g, ' ').replaceAll(/[*_<]/g, '\\$&'),
   ]
-  const nameOf = ({ long }: Option) => `\`${long}\``
   const keyOf = (option: Option) => rowOf(option).join()
 
   const [, peers] = commands.find(([name]) => name === 'lyre peers') as [string, Subcommand]
@@ -140,29 +142,46 @@ async function flagsPage(): Promise<string> {
     return { hasNetwork, lacking, flags: flags.filter((flag) => !hasNetwork || !isOfNetwork(flag)) }
   }
 
+  // A row that several commands have stands once, under the first of them.
+  const firstWith = new Map<string, string>()
   const sections = commands.flatMap(([name, command]) => {
     if (flagsOf(command).length === 0) return []
 
     const { hasNetwork, lacking, flags } = ownFlagsOf(command)
+    const own = flags.filter((flag) => !firstWith.has(keyOf(flag)))
+    const origins = new Set(flags.flatMap((flag) => firstWith.get(keyOf(flag)) ?? []))
+    const repeats = Array.from(origins, (origin) => {
+      const same = flags.filter((flag) => firstWith.get(keyOf(flag)) === origin)
+      const link = `[${origin.slice('lyre '.length)}](#${origin.replaceAll(' ', '-')})`
+      return `${same.map(({ long }) => `\`${long}\``).join(', ')} as for ${link}`
+    })
+    for (const flag of own) firstWith.set(keyOf(flag), name)
+
     const terms = command.registeredArguments.map((one) => help.argumentTerm(one).toUpperCase())
     const sentences = [
       `\`${[name, ...terms].join(' ')}\`: ${command.description()}.`,
-      ...(flags.length === 0 ? [] : [`It takes ${flags.map(nameOf).join(', ')}.`]),
-      ...(hasNetwork ? lacking.map((flag) => `It has no ${nameOf(flag)}.`) : []),
+      ...(repeats.length === 0 ? [] : [`It takes ${repeats.join('; ')}.`]),
+      ...(hasNetwork ? lacking.map(({ long }) => `It has no \`${long}\`.`) : []),
       ...(hasNetwork ? [] : ['It has no other network flags.']),
     ]
-    return [`## ${name}`, sentences.join(' ')]
+    const table = own.length === 0 ? [] : [tableOf(['Flag', 'Meaning'], own.map(rowOf))]
+    return [`## ${name}`, sentences.join(' '), ...table]
   })
 
   const networkRows = network.map((flag) => [...rowOf(flag), `\`${peers.variableFor(flag)}\``])
-  return `${[
+  const shared = [
     '# Flags',
-    `This page explains the flags that most commands share, and names the others. \`lyre COMMAND --help\` explains each of those, with its default and examples. [Command line](command-line.md) explains the commands, their variables and their exit codes. Each command except \`completion\` also takes \`--json\`.\n${NOTICE}`,
+    `This page lists the flags that most commands share. \`lyre COMMAND --help\` explains the others, and so does [the list of all commands](../../${COMMAND_FLAGS_PAGE}). [Command line](command-line.md) explains the commands, their variables and their exit codes. Each command except \`completion\` also takes \`--json\`.\n${NOTICE}`,
     '## Network flags',
-    'A command has these flags unless its section says otherwise.',
+    'A command has these flags unless its help says otherwise.',
     tableOf(['Flag', 'Meaning', 'Variable'], networkRows),
+  ]
+  const byCommand = [
+    '# The flags of each command',
+    `These are the texts of \`--help\`. A command also has [the network flags](../docs/reference/flags.md#network-flags), unless its section says otherwise.\n${NOTICE}`,
     ...sections,
-  ].join('\n\n')}\n`
+  ]
+  return { shared: `${shared.join('\n\n')}\n`, byCommand: `${byCommand.join('\n\n')}\n` }
 }
 
 function verdictTablesPage(): string {
@@ -188,7 +207,9 @@ function rowOfFinding(comment: string, kind: Kind): string[] {
     )
   const warnsIfNew = namesWith('note').map((name) => `${name} (if new)`)
   const cells = [namesWith('fail'), namesWith('new'), [...namesWith('warn', 'late'), ...warnsIfNew]]
-  return [comment.replaceAll(/\n +\*?/g, '').trim(), ...cells.map((names) => names.join(', '))]
+  // The links in the comments lead to pages of the reference.
+  const meaning = comment.replaceAll(/\n +\*?/g, '').replaceAll('](', '](../../../docs/reference/')
+  return [meaning.trim(), ...cells.map((names) => names.join(', '))]
 }
 
 function codesPage(): string {
