@@ -22,8 +22,11 @@ export function isSameOutput(first: unknown, again: unknown, other: unknown, dep
   const isShallow = depth <= JSON_DEPTH_MAX
   const keys = isShallow ? commonKeysOf(first, other) : undefined
   if (keys !== undefined && (again === first || again === other || commonKeysOf(first, again))) {
-    for (const key of keys)
-      if (!isSameOutput(one[key], two[key], three[key], depth + 1)) return false
+    for (const key of keys) {
+      const part = (first as Fields)[key]
+      if (!isSameOutput(part, (again as Fields)[key], (other as Fields)[key], depth + 1))
+        return false
+    }
     return true
   }
 

@@ -1,6 +1,7 @@
 /** The pieces of a shout: unchanged ones give the shout, and no others exceed a limit. */
 
-import { ShoutAssembler, ShoutCutter } from '../../protocol/links/pieces.ts'
+import { ShoutAssembler } from '../../protocol/links/shout-assembler.ts'
+import { ShoutCutter } from '../../protocol/links/shout-cutter.ts'
 import { attempt, inputOf, statelessTarget } from './decoders.ts'
 import { expect, hex, type Target } from './trial.ts'
 

@@ -3,7 +3,7 @@
 // Spec: links.md 6.
 
 import type { CountedMessage } from '../../links/bytes-in-flight.ts'
-import type { ShoutCutter } from '../../links/pieces.ts'
+import type { ShoutCutter } from '../../links/shout-cutter.ts'
 
 /** What this file needs of a waiting message. */
 export interface HeldMessage extends CountedMessage {

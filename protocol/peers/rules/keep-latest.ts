@@ -3,7 +3,8 @@
 
 import { LAST_PIECE_GROUP } from '../../channels/channels.ts'
 import { PieceWindow } from '../../links/piece-window.ts'
-import { type Shout, ShoutCutter } from '../../links/pieces.ts'
+import type { Shout } from '../../links/pieces.ts'
+import { ShoutCutter } from '../../links/shout-cutter.ts'
 import type { Frames } from '../../zre/zre.ts'
 import { CROWDED_SHARE, sizeOf } from '../delivery/mailbox-limiter.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'

@@ -3,7 +3,8 @@
 
 import { WireError } from '../../../protocol/base/errors.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
-import { isPiece, ShoutAssembler } from '../../../protocol/links/pieces.ts'
+import { isPiece } from '../../../protocol/links/pieces.ts'
+import { ShoutAssembler } from '../../../protocol/links/shout-assembler.ts'
 import type { Passage } from '../transport/traffic-counters.ts'
 
 /** The peer machine has the limits, and ends the session of a peer that exceeds them. */

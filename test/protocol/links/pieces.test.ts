@@ -1,6 +1,7 @@
 import t from 'tap'
 import { LAST_PIECE_GROUP, PIECE_GROUP } from '../../../protocol/channels/channels.ts'
-import { ShoutAssembler, ShoutCutter } from '../../../protocol/links/pieces.ts'
+import { ShoutAssembler } from '../../../protocol/links/shout-assembler.ts'
+import { ShoutCutter } from '../../../protocol/links/shout-cutter.ts'
 
 const LIMITS = { bytesMax: 10_000, framesMax: 3 }
 

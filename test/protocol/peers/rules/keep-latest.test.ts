@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { LAST_PIECE_GROUP, PIECE_GROUP } from '../../../../protocol/channels/channels.ts'
-import { ShoutCutter } from '../../../../protocol/links/pieces.ts'
+import { ShoutCutter } from '../../../../protocol/links/shout-cutter.ts'
 import { Machine, uuidOf } from '../../../support/harmony.ts'
 
 const BYTES = 100_000
