@@ -5,7 +5,7 @@ import { utf8 } from './bytes.ts'
 import { JSON_DEPTH_MAX, jsonExcess, measureJson } from './json-size.ts'
 
 /** Integers with fewer than 16 digits are exact as numbers. */
-const LONG_DIGITS = /\d{16}/
+const LONG_MIN = 1e15
 /** Just enough tokens to distinguish numbers from digits inside strings. */
 const TOKEN = /\\.|"|[\d.eE+-]+/g
 /** Approximate memory overhead of a value, and of an empty object. */
@@ -22,7 +22,7 @@ export function parseForeignJson(json: string, bytesMax: number): unknown {
     if (excess !== undefined) throw new RangeError(`it has ${excess}`)
   }
   const value: unknown = JSON.parse(json)
-  if (!LONG_DIGITS.test(json)) return value
+  if (!hasLongNumber(value)) return value
   let isInText = false
   const quoted = json.replace(TOKEN, (token) => {
     if (token === '"') isInText = !isInText
@@ -30,6 +30,14 @@ export function parseForeignJson(json: string, bytesMax: number): unknown {
     return isRounded ? `"${token}"` : token
   })
   return quoted === json ? value : JSON.parse(quoted)
+}
+
+function hasLongNumber(value: unknown): boolean {
+  if (typeof value === 'number') return Math.abs(value) >= LONG_MIN
+  if (typeof value !== 'object' || value === null) return false
+  if (Array.isArray(value)) return value.some(hasLongNumber)
+  for (const key in value) if (hasLongNumber(value[key as keyof typeof value])) return true
+  return false
 }
 
 /** About how many bytes of the heap parsed JSON takes. */

@@ -10,6 +10,12 @@ t.test('only integers that a number would round become texts', async (t) => {
   t.strictSame(parseForeignJson(json, 1_000), ['\\', '9007199254740993', '-12345678901234567891'])
 })
 
+t.test('a long integer is found at any depth, and beside long decimals', async (t) => {
+  const json = '{"a":0.30000000000000004,"b":[{"c": -9007199254740993}]}'
+  t.strictSame(parseForeignJson(json, 1_000), { a: 0.1 + 0.2, b: [{ c: '-9007199254740993' }] })
+  t.equal(parseForeignJson('9'.repeat(400), 1_000), '9'.repeat(400))
+})
+
 t.test('JSON beyond the limits is refused before it is parsed', async (t) => {
   t.throws(() => parseForeignJson('['.repeat(2_000), 1e6), {
     name: 'RangeError',
