@@ -54,7 +54,7 @@ export const LINE_BYTES_MAX = 1_048_576
  * Limit for names, addresses, levels and events. Valid ones are shorter, and readers keep many of
  * them in memory.
  */
-const NAME_LENGTH_MAX = 255
+export const NAME_LENGTH_MAX = 255
 
 /** Adds lines to a folder. */
 export class LogArchive {

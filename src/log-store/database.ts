@@ -16,25 +16,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL, type URL } from 'node:url'
 import { BoundedCache } from '../base/bounded-cache.ts'
+import { codeOf } from '../base/disk-helpers.ts'
 import { type LogLine, UsageError } from '../index.ts'
 import { parseSavedObject } from '../json-lines/saved-json.ts'
 import { type FilePath, isLine, LINE_BYTES_MAX } from './archive.ts'
+import { chooseRows, type SavedRange } from './row-choice.ts'
 import { COLUMNS, SCHEMA, UPGRADE } from './schema.ts'
+import type { Selection } from './selection.ts'
+import type { Database, Row, Statement, Value } from './sqlite.ts'
 
-/** The part of node:sqlite that is used here. The types for Node.js 20 do not have it. */
-interface Database {
-  exec(sql: string): void
-  prepare(sql: string): Statement
-  close(): void
-}
-
-interface Statement {
-  run(...values: readonly Value[]): { readonly changes: number | bigint }
-  all(...values: readonly Value[]): Row[]
-}
-
-type Value = string | number | null
-type Row = Readonly<Record<string, Value>>
 type Table = keyof typeof COLUMNS
 
 type Sqlite = {
@@ -106,6 +96,7 @@ export class LogDatabase {
   readonly #dataVersion: number
   #closed: (() => void) | undefined
   #unreadableCount = 0
+  #hasChosen = false
 
   private constructor(database: Database) {
     this.#database = database
@@ -207,9 +198,28 @@ export class LogDatabase {
     return added
   }
 
-  /** The number of records. */
+  /**
+   * Limits lines() to the records that a query needs, if that is possible. Call it at most once.
+   * @param onSaved gets the numbers of saved records, so that those left out do not look like gaps.
+   */
+  select(selection: Selection, onSaved: (saved: SavedRange) => void): void {
+    // One transaction, because a collector may add records meanwhile.
+    this.#database.exec('BEGIN')
+    try {
+      const hasChosen = chooseRows(this.#database, selection, onSaved)
+      this.#database.exec('COMMIT')
+      this.#hasChosen = hasChosen
+    } catch (error) {
+      this.#attempt('ROLLBACK')
+      // Reading all rows needs neither temporary space nor the upgraded schema, and reports damage.
+      if (codeOf(error) !== 'ERR_SQLITE_ERROR') throw error
+    }
+  }
+
+  /** The number of records that lines() reads. */
   get count(): number {
-    const [row] = this.#database.prepare('SELECT count(*) AS count FROM records').all()
+    const table = this.#hasChosen ? 'chosen' : 'records'
+    const [row] = this.#database.prepare(`SELECT count(*) AS count FROM ${table}`).all()
     const { count } = row ?? {}
     return Number(count)
   }
@@ -308,9 +318,13 @@ export class LogDatabase {
     const columns = [...COLUMNS[table], ...(hasStableIds ? ['stable_id'] : [])].map(
       (name) => `iif(length(${name}) > ${LINE_BYTES_MAX}, x'', ${name}) AS ${name}`,
     )
+    const [source, order] =
+      this.#hasChosen && table === 'records'
+        ? ['chosen CROSS JOIN records ON id = chosen_id', 'chosen_time, chosen_id']
+        : [table, `${table}.time, id`]
     const page = this.#database.prepare(
-      `SELECT id, ${columns.join(', ')} FROM ${table} WHERE (${table}.time, id) > (?, ?)
-       ORDER BY ${table}.time, id LIMIT ${PAGE_COUNT}`,
+      `SELECT id, ${columns.join(', ')} FROM ${source} WHERE (${order}) > (?, ?)
+       ORDER BY ${order} LIMIT ${PAGE_COUNT}`,
     )
     let place: readonly [Value, Value] = [Number.MIN_SAFE_INTEGER, 0]
     for (;;) {

@@ -5,8 +5,11 @@ import { statSync } from 'node:fs'
 import { type LogLine, UsageError } from '../index.ts'
 import { describeDamage } from '../json-lines/ndjson-reader.ts'
 import { isDatabase, LogDatabase } from './database.ts'
+import { Excerpt } from './excerpt.ts'
 import { filesOf, readFiles, readingOf } from './file-reader.ts'
 import { HistorySorter } from './history-sorter.ts'
+import type { SavedRange } from './row-choice.ts'
+import type { Selection } from './selection.ts'
 
 const REMEDY =
   'each record has to be one line of JSON, as lyre log --save writes it; with jq, use -c'
@@ -22,6 +25,8 @@ interface Source {
   isEmpty(): boolean
   /** False for a pipe. */
   readonly isRepeatable: boolean
+  /** Lets lines() leave out records that a query does not need. */
+  select?(selection: Selection, onSaved: (saved: SavedRange) => void): void
   /** Reads from the beginning. The other methods describe the latest reading. */
   lines(): AsyncIterable<LogLine[]> | Iterable<LogLine[]>
   share(count: number): number
@@ -51,9 +56,11 @@ export async function* readHistory(
     readonly warn?: (what: string) => void
     /** The database being imported into. It is skipped if it is in the folder. */
     readonly target?: string
+    /** Records outside it may be left out. Gaps and restarts stay the same. */
+    readonly selection?: Selection | undefined
   },
 ): AsyncGenerator<LogLine[], void> {
-  const { signal, bar, printError, warn } = options
+  const { signal, bar, printError, warn, selection } = options
   const source = open(path, options.target)
   const sorter = new HistorySorter()
 
@@ -65,14 +72,18 @@ export async function* readHistory(
   }
 
   try {
+    if (selection !== undefined) source.select?.(selection, (saved) => sorter.presume(saved))
+    const excerpt =
+      selection && source.isRepeatable && !source.select ? new Excerpt(selection) : undefined
     for await (const lines of source.isRepeatable ? source.lines() : []) {
       advance(lines, 0)
-      sorter.survey(lines)
+      sorter.survey(lines, excerpt)
     }
 
-    count = 0
-    for await (const lines of source.lines()) {
-      advance(lines, 1)
+    const kept = excerpt?.lines()
+    if (kept === undefined) count = 0
+    for await (const lines of kept === undefined ? source.lines() : [kept]) {
+      if (kept === undefined) advance(lines, 1)
       const given = sorter.take(lines)
       if (given.length > 0) yield given
     }
@@ -112,10 +123,14 @@ export async function* readHistory(
 function open(path: string, target: string | undefined): Source {
   if (isDatabase(path)) {
     const database = LogDatabase.read(path)
-    const total = database.count
+    let total = database.count
     return {
       isEmpty: () => total === 0,
       isRepeatable: true,
+      select(selection, onSaved) {
+        database.select(selection, onSaved)
+        total = database.count
+      },
       lines: () => database.lines(),
       share: (count) => Math.min(1, count / Math.max(1, total)),
       unreadable: () => ({ count: database.unreadableCount, reason: undefined }),

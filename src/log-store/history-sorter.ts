@@ -4,9 +4,11 @@
 import { BoundedCache } from '../base/bounded-cache.ts'
 import { type LogLine, UsageError } from '../index.ts'
 import { heapBytesOf } from '../json-lines/saved-json.ts'
+import type { Excerpt } from './excerpt.ts'
 import { LateLines } from './late-lines.ts'
 import { type Range, Ranges } from './range-set.ts'
 import { RestartDetector, type Run } from './restart-detection.ts'
+import type { SavedRange } from './row-choice.ts'
 
 /**
  * The size of the sort window, in lines. A record that is more than half a window from its sorted
@@ -67,14 +69,26 @@ export class HistorySorter {
     return this.#misplacedCount
   }
 
+  /** Notes records that are saved, even if neither pass gets them. */
+  presume(saved: SavedRange): void {
+    const track = this.#trackOf(saved, saved.level)
+    track.saved.add(saved.range)
+    checkGaps(track)
+  }
+
   /**
    * The first pass, over the same lines that take() gets later. It ensures that a record saved
    * hours late is sorted correctly, and is not reported as lost.
+   * @param excerpt collects lines that take() can get in place of all.
    */
-  survey(lines: readonly LogLine[]): void {
+  survey(lines: readonly LogLine[], excerpt?: Excerpt): void {
     for (const line of lines) {
-      const { run, isRepeat } = this.#learn(line)
-      if (!isRepeat) this.#lateLines.survey(line, run !== undefined)
+      const { run, track, isRepeat } = this.#learn(line)
+      if (isRepeat) continue
+      // The position of a late line depends on all lines in the sort window.
+      if (this.#lateLines.isLate(line)) excerpt?.abandon()
+      this.#lateLines.survey(line, run !== undefined)
+      excerpt?.add(line, track)
     }
   }
 
@@ -113,7 +127,15 @@ export class HistorySorter {
     if (run === undefined || line.event === 'restart') return { run, track: undefined }
     const { level, sequence } = line.event === 'record' ? line.record : line
     if (sequence === undefined) return { run, track: undefined }
-    const key = `${run.uuid} ${run.epoch} ${level}`
+    const track = this.#trackOf(run, level)
+    const isRepeat =
+      line.event === 'record' && track.saved.add([sequence, sequence + 1]).length === 0
+    checkGaps(track)
+    return { run, track, isRepeat }
+  }
+
+  #trackOf({ uuid, epoch }: Pick<Run, 'uuid' | 'epoch'>, level: string): Track {
+    const key = `${uuid} ${epoch} ${level}`
     const track = this.#tracks.get(key) ?? {
       level,
       saved: new Ranges(),
@@ -123,12 +145,7 @@ export class HistorySorter {
       lastMs: Number.NEGATIVE_INFINITY,
     }
     this.#tracks.set(key, track)
-    const isRepeat =
-      line.event === 'record' && track.saved.add([sequence, sequence + 1]).length === 0
-    if (Math.max(track.saved.count, track.lost.count) > GAPS_MAX) {
-      throw new UsageError(`a node has more than ${GAPS_MAX} gaps: read fewer files at a time`)
-    }
-    return { run, track, isRepeat }
+    return track
   }
 
   #add(line: LogLine): void {
@@ -165,6 +182,12 @@ export class HistorySorter {
       if (line.event === 'record') lines.push(line)
     }
     return lines
+  }
+}
+
+function checkGaps({ saved, lost }: Track): void {
+  if (Math.max(saved.count, lost.count) > GAPS_MAX) {
+    throw new UsageError(`a node has more than ${GAPS_MAX} gaps: read fewer files at a time`)
   }
 }
 

@@ -30,6 +30,10 @@ export class LateLines {
     this.#bytesMax = bytesMax
   }
 
+  isLate({ time }: LogLine): boolean {
+    return time < this.#passedMs
+  }
+
   /**
    * Collects a late line.
    * @param isMovable false if the second pass could not recognize it as a duplicate at its saved
@@ -38,7 +42,7 @@ export class LateLines {
   survey(line: LogLine, isMovable: boolean): void {
     const { time } = line
     const bytes = heapBytesOf(line)
-    if (time < this.#passedMs) {
+    if (this.isLate(line)) {
       if (!isMovable || this.#lateBytes > LATE_BYTES_MAX) return
       this.#late.push(line)
       this.#lateBytes += bytes

@@ -25,9 +25,16 @@ export class Ranges {
    * @returns those that are new.
    */
   add(range: Range): Range[] {
+    const [from, end] = range
+    const last = this.#edges.length - 1
+    // Most numbers continue the last range.
+    if (last > 0 && from === this.#edges[last] && end > from) {
+      this.#edges[last] = end
+      return [range]
+    }
+
     const added = this.lacking(range)
     if (added.length === 0) return added
-    const [from, end] = range
     const low = this.#countUpTo(from - 1)
     const high = this.#countUpTo(end)
     const edges = [...(low % 2 === 0 ? [from] : []), ...(high % 2 === 0 ? [end] : [])]

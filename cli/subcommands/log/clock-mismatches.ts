@@ -9,7 +9,7 @@ import type { ShownLine } from './unknown-gaps.ts'
  * Smaller clock offsets are ignored, because they only shift records across the edge of the time
  * range.
  */
-const OFFSET_MIN_MS = 60_000
+export const OFFSET_MIN_MS = 60_000
 
 /** Counts the records that one query omits because of clock offsets. */
 export class ClockMismatches {

@@ -1,12 +1,13 @@
 // `lyre log query` shows saved logs, and `lyre log import` copies them into a database.
 
-import { UsageError } from '../../../src/index.ts'
+import { LOG_LEVELS, UsageError } from '../../../src/index.ts'
 import { LogDatabase } from '../../../src/log-store/database.ts'
 import { readHistory, trackFailures } from '../../../src/log-store/history-reader.ts'
+import type { Selection } from '../../../src/log-store/selection.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
 import { ProgressLine } from '../../terminal/progress-line.ts'
-import { ClockMismatches } from './clock-mismatches.ts'
+import { ClockMismatches, OFFSET_MIN_MS } from './clock-mismatches.ts'
 import { LogFormatter } from './log-formatter.ts'
 import { filterOf, type LogFilter } from './settings.ts'
 import { withUnknownGap } from './unknown-gaps.ts'
@@ -42,6 +43,7 @@ export function query(settings: QuerySettings, io: ProcessIo, path: string): Pro
       printError: failures.printError,
       warn,
       signal,
+      selection: selectionOf(settings),
     })) {
       for (const line of lines.flatMap(withUnknownGap)) {
         // Learn the name even from a hidden record, because other records may refer to this node.
@@ -64,6 +66,20 @@ export function query(settings: QuerySettings, io: ProcessIo, path: string): Pro
     unknownPeers.report(warn)
     return failures.code()
   })
+}
+
+/** The part of a filter that readers can apply. Undefined if that part hides nothing. */
+export function selectionOf({ since, until, level = 'debug' }: LogFilter): Selection | undefined {
+  const hiddenLevels = Object.entries(LOG_LEVELS)
+    .filter(([, number]) => number > LOG_LEVELS[level])
+    .map(([name]) => name)
+  if (since === undefined && until === undefined && hiddenLevels.length === 0) return undefined
+  return {
+    since: since ?? Number.MIN_SAFE_INTEGER,
+    until: until ?? Number.MAX_SAFE_INTEGER,
+    hiddenLevels,
+    offsetMinMs: OFFSET_MIN_MS,
+  }
 }
 
 /** Adds saved records to a database, except those that it has. */
