@@ -84,6 +84,7 @@ export type {
   Host,
   Storage,
 } from '../host/host.ts'
+export { KeptFile } from '../host/saving/kept-file.ts'
 export { saveFile } from '../host/saving/save-file.ts'
 export { warnOfDates } from '../node/advice/dates.ts'
 export { usageWarningsOf } from '../node/advice/usage-warnings.ts'

@@ -8,7 +8,7 @@ import {
   JournalReader,
   type JournalRecord,
 } from '../../../protocol/jobs/journal-format.ts'
-import { type DiskFile, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
+import { type DiskFile, KeptFile, type Lyre, saveFile, UsageError } from '../kit.ts'
 
 export const FOLDER = 'jobs'
 /** The file grows in such steps, because a sync that changes its size also writes metadata. */
@@ -29,8 +29,7 @@ export class JournalFile {
   readonly #lyre: Lyre
   readonly #name: string
   /** The file that can be appended to. Undefined if it is missing or damaged. */
-  #known: { readonly path: string; readonly ino: unknown } | undefined
-  #file: DiskFile | undefined
+  #known: KeptFile | undefined
   /** The size of the open file, including the zeros after `end`. */
   #size = 0
   #checkedAt = 0
@@ -77,7 +76,7 @@ export class JournalFile {
    */
   async append(record: JournalRecord<unknown, string>): Promise<boolean> {
     try {
-      const file = this.#file ?? (await this.#open())
+      const file = this.#known?.opened ?? (await this.#open())
       if (file === undefined) return false
 
       const bytes = encodeRecord(this.#name, this.end, record)
@@ -89,7 +88,7 @@ export class JournalFile {
       const [isIntact] = await Promise.all([checking, this.#write(file, written)])
       this.#size = size
       this.end = end
-      if (!isIntact) this.#known = undefined
+      if (!isIntact) await this.#forget()
       return isIntact
     } catch (error) {
       // Opening the file again cuts off what the failed write has left.
@@ -133,24 +132,26 @@ export class JournalFile {
     await this.#adopt(path, end)
   }
 
-  /** All confirmed records are synced, so a failure to close loses nothing. */
   async close(): Promise<void> {
-    const file = this.#file
-    this.#file = undefined
-    await file?.close().catch(ignore)
+    await this.#known?.close()
+  }
+
+  async #forget(): Promise<void> {
+    await this.close()
+    this.#known = undefined
   }
 
   async #adopt(path: string, end: number): Promise<void> {
-    this.#known = { path, ino: (await this.#lyre.disk.stat(path)).ino }
+    this.#known = await KeptFile.at(this.#lyre.disk, path)
     this.end = end
   }
 
   async #open(): Promise<DiskFile | undefined> {
     if (this.#known === undefined || !(await this.#isIntact())) return undefined
-    this.#file = await this.#lyre.disk.open(this.#known.path, 'r+')
-    await this.#file.truncate(this.end)
+    const file = await this.#known.open()
+    await file.truncate(this.end)
     this.#size = this.end
-    return this.#file
+    return file
   }
 
   async #write(file: DiskFile, bytes: Uint8Array): Promise<void> {
@@ -158,17 +159,10 @@ export class JournalFile {
     await file.datasync()
   }
 
-  /** Compares inodes, because writes to a deleted or replaced file still succeed. */
   async #isIntact(): Promise<boolean> {
-    if (this.#known === undefined) return false
     this.#checkedAt = this.#lyre.clock.now()
-    try {
-      const { ino, size } = await this.#lyre.disk.stat(this.#known.path)
-      return ino === this.#known.ino && size >= this.end
-    } catch (error) {
-      if (isMissing(error)) return false
-      throw error
-    }
+    const size = await this.#known?.sizeInPlace()
+    return size !== undefined && size >= this.end
   }
 
   #yield(): Promise<void> {

@@ -12,7 +12,7 @@ import {
   ParsedMapFile,
 } from '../../../protocol/maps/file-format.ts'
 import { loserFileNameOf } from '../../../protocol/maps/loser-file-format.ts'
-import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
+import { codeOf, isMissing, KeptFile, type Lyre, saveFile, UsageError } from '../kit.ts'
 
 /** The subfolder of the state folder that holds the files of maps. */
 export const FOLDER = 'maps'
@@ -44,7 +44,7 @@ export interface StoredMap {
   readonly losers?: Uint8Array | undefined
 }
 
-/** The file of one map. Calls of its methods must not overlap. */
+/** The file of one map. Calls of its methods must not overlap, except those of close(). */
 export class MapFile {
   readonly #lyre: Lyre
   readonly #map: string
@@ -60,6 +60,10 @@ export class MapFile {
    */
   #hasFailed = false
   #isFolderSynced = false
+  /** The file at `#end`, from the first append on. */
+  #kept: KeptFile | undefined
+  #isSaving = false
+  #isClosed = false
 
   constructor(lyre: Lyre, map: string) {
     this.#lyre = lyre
@@ -113,6 +117,7 @@ export class MapFile {
    */
   async save(batch: Batch): Promise<void> {
     const isOutdated = (this.#end?.bytes ?? 0) > 2 * batch.allBytes + SLACK_BYTES
+    this.#isSaving = true
     try {
       if (batch.isIdle && (await this.#isAsLeft())) return
       if (this.#hasFailed || isOutdated || batch.mustReplace) await this.#replaceOrExtend(batch)
@@ -121,7 +126,22 @@ export class MapFile {
     } catch (error) {
       this.#hasFailed = true
       throw error
+    } finally {
+      this.#isSaving = false
+      if (this.#isClosed || this.#hasFailed) await this.#release()
     }
+  }
+
+  /** A running save closes the file at its end instead, so that a hung disk delays no stop. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    if (!this.#isSaving) await this.#release()
+  }
+
+  async #release(): Promise<void> {
+    const kept = this.#kept
+    this.#kept = undefined
+    await kept?.close()
   }
 
   async #isAsLeft(): Promise<boolean> {
@@ -144,6 +164,8 @@ export class MapFile {
     const records = encodeBatch(this.#name, 0, checkpoint, all())
     const bytes = concatenate([records, encodeSeal(this.#name, records.length)])
     const path = disk.path.join(await this.#lyre.stateFolder(FOLDER), this.#name)
+    // Windows cannot replace an open file.
+    await this.#release()
     await saveFile(disk, path, bytes)
     this.#end = { path, bytes: bytes.length }
     this.#isFolderSynced = true
@@ -151,7 +173,7 @@ export class MapFile {
 
   /**
    * Appends the changed entries.
-   * @returns false if the file is missing, or its size was changed by somebody else.
+   * @returns false if the file is missing, or somebody else has replaced it or changed its size.
    */
   async #extend({ checkpoint, changed }: Batch): Promise<boolean> {
     if (this.#end === undefined) return false
@@ -166,23 +188,23 @@ export class MapFile {
       // The process that made the file may have died before it fsynced the directory.
       if (!this.#isFolderSynced) await disk.sync(disk.path.dirname(path))
       this.#isFolderSynced = true
-      return await closeAfter(disk.open(path, 'r+'), async (file) => {
-        if ((await file.stat()).size !== bytes) return false
+      this.#kept ??= await KeptFile.at(disk, path)
+      if ((await this.#kept.sizeInPlace()) !== bytes) return false
+      const file = await this.#kept.open()
 
-        this.#end = { path, bytes: offset }
-        try {
-          if (tailBytes > 0) await file.truncate(offset)
-          await file.write(records, 0, records.length, offset)
-          await file.datasync()
-          await file.write(seal, 0, seal.length, offset + records.length)
-        } catch (error) {
-          // Remove the partial write, so that a rejected change does not reappear after a restart.
-          await file.truncate(offset).catch(() => {})
-          throw error
-        }
-        this.#end = { path, bytes: offset + records.length + seal.length }
-        return true
-      })
+      this.#end = { path, bytes: offset }
+      try {
+        if (tailBytes > 0) await file.truncate(offset)
+        await file.write(records, 0, records.length, offset)
+        await file.datasync()
+        await file.write(seal, 0, seal.length, offset + records.length)
+      } catch (error) {
+        // Remove the partial write, so that a rejected change does not reappear after a restart.
+        await file.truncate(offset).catch(() => {})
+        throw error
+      }
+      this.#end = { path, bytes: offset + records.length + seal.length }
+      return true
     } catch (error) {
       if (isMissing(error)) return false
       throw error

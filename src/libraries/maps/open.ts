@@ -84,6 +84,7 @@ async function load(
   const earlyChannel = new EarlyChannel(scope, name)
 
   const file = settings.isHolder ? new MapFile(lyre, name) : undefined
+  if (file !== undefined) scope.own(() => file.close())
   const claim = (path: string): Promise<void> =>
     new NetworkQuarantine(lyre.disk, hash, path, name).claim(scope, reports)
   const { log, losers } = file ? await reports.watchDisk().watch(file.read(hash, claim)) : {}
