@@ -42,22 +42,23 @@ export function uuidToBytes(uuid: Uuid): Uint8Array {
 
 /** The uuid string of 16 bytes. */
 export function bytesToUuid(bytes: Uint8Array): Uuid {
-  const units = new Array<number>(32)
-  for (let index = 0; index < 16; index++) {
-    const octet = bytes[index] as number
+  return hexOf(bytes, 0, 16)
+}
+
+/** Two lower-case hexadecimal digits for each byte. For short arrays. */
+export function toHex(bytes: Uint8Array): string {
+  return hexOf(bytes, 0, bytes.length)
+}
+
+function hexOf(bytes: Uint8Array, start: number, count: number): string {
+  const units = new Array<number>(2 * count)
+  for (let index = 0; index < count; index++) {
+    const octet = bytes[start + index] as number
     units[2 * index] = HEX_DIGITS.charCodeAt(octet >> 4)
     units[2 * index + 1] = HEX_DIGITS.charCodeAt(octet & 0xf)
   }
   // Build a flat string. V8 would flatten a concatenated one at map lookups, which happen for each
   // beacon.
-  return String.fromCharCode(...units)
-}
-
-/** Two lower-case hexadecimal digits for each byte. For short arrays. */
-export function toHex(bytes: Uint8Array): string {
-  const units: number[] = []
-  for (const octet of bytes)
-    units.push(HEX_DIGITS.charCodeAt(octet >> 4), HEX_DIGITS.charCodeAt(octet & 0xf))
   return String.fromCharCode(...units)
 }
 
@@ -216,6 +217,11 @@ export class Reader {
     return this.#bytes.subarray(start, this.#offset)
   }
 
+  /** The next bytes as toHex() writes them. */
+  hex(count: number): string {
+    return hexOf(this.#bytes, this.#take(count), count)
+  }
+
   u8(): number {
     return this.#bytes[this.#take(1)] as number
   }
@@ -354,6 +360,19 @@ export class Writer {
   text4(text: string): this {
     const bytes = utf8(text)
     return this.u32(bytes.length).bytes(bytes)
+  }
+
+  /** A binary string, which has one character for each byte. */
+  binary(text: string): this {
+    const start = this.#grow(text.length)
+    const octets = this.#bytes
+    for (let index = 0; index < text.length; index++) octets[start + index] = text.charCodeAt(index)
+    return this
+  }
+
+  /** What was written, without a copy. It is valid until the next write. */
+  view(): Uint8Array {
+    return this.#bytes.subarray(0, this.#size)
   }
 
   /** Makes room for this many more bytes, because growing in steps leaves garbage. */

@@ -41,7 +41,8 @@ export function crc32(bytes: Uint8Array, before = 0): number {
  * in a reused disk block.
  */
 function checksumOf(file: string, offset: number, body: Uint8Array): number {
-  return crc32(body, crc32(utf8(`${file}@${offset}`)))
+  // Two short texts are encoded much faster than one long text.
+  return crc32(body, crc32(utf8(`@${offset}`), crc32(utf8(file))))
 }
 
 /**

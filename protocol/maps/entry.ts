@@ -1,12 +1,12 @@
 // One write to a key: its format, its id, and which of two writes wins.
 // Spec: maps.md 1 and 2.
 
-import { fromHex, fromUtf8, isEqual, Reader, toHex, utf8, Writer } from '../base/bytes.ts'
+import { fromHex, fromUtf8, isEqual, Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { NEVER } from '../base/time.ts'
 import { numberOfVia, VIAS, type Via } from '../devices/device.ts'
 import { ID_BYTES, SIGNATURE_BYTES } from '../devices/signatures.ts'
-import { decodeValue } from '../values/values.ts'
+import { decodeAsciiValue, decodeValue } from '../values/values.ts'
 
 /** SHA-256. */
 export type Hash = (bytes: Uint8Array) => Uint8Array
@@ -31,6 +31,11 @@ const PACK_BYTES = 8_192
 const DELETED = 0
 const VALUE = 1
 const EXPIRED = 2
+
+// These writers are used again and again, because a new array of more than 64 bytes costs more than
+// filling it. No view of them leaves this file, except to be hashed or decoded at once.
+const headWriter = new Writer()
+const scratch = new Writer()
 
 /** The last write to a key by one run. A run is one opening of a map, and has a random id. */
 export interface Write {
@@ -69,7 +74,12 @@ export interface Entry {
 }
 
 export function pack(bytes: Uint8Array): Packed {
-  if (bytes.length <= PACK_BYTES) return Reflect.apply(String.fromCharCode, undefined, bytes)
+  if (bytes.length <= PACK_BYTES) {
+    // V8 takes arguments from an array much faster than from a typed array.
+    const units = new Array<number>(bytes.length)
+    for (let index = 0; index < bytes.length; index++) units[index] = bytes[index] as number
+    return String.fromCharCode(...units)
+  }
   const parts: Packed[] = []
   for (let at = 0; at < bytes.length; at += PACK_BYTES) {
     parts.push(pack(bytes.subarray(at, at + PACK_BYTES)))
@@ -103,11 +113,12 @@ export function valueBytesOf(entry: Entry | undefined): number {
 
 /** A new copy of the value, or undefined for a tombstone. */
 export function decodedOf(entry: Entry): unknown {
-  return hasValue(entry) ? decodeValue(unpack(entry.data)) : undefined
+  return hasValue(entry) ? decode(entry.data) : undefined
 }
 
 export function headOf(entry: Entry): Head {
-  return readHead(new Reader(unpack(entry.head), RULE))
+  const { octets, size } = scratch.clear().binary(entry.head)
+  return readHead(new Reader(octets, RULE, { end: size }))
 }
 
 /**
@@ -121,18 +132,18 @@ export function createEntry(
   now: number,
   sign: (digest: Uint8Array) => Uint8Array,
 ): Entry {
-  const writer = new Writer().u32(head.deletes).u64(head.writes).bytes(fromHex(head.run))
+  const writer = headWriter.clear().u32(head.deletes).u64(head.writes).bytes(fromHex(head.run))
   writer.u64(head.writtenAt).u64(head.expiresMs).text1(head.writer).u8(head.seen.length)
   for (const { run, writes } of head.seen) writer.bytes(fromHex(run)).u64(writes)
   if (head.signer === undefined) writer.u8(0)
   else writer.u8(1 + numberOfVia(head.signer.via)).bytes(fromHex(head.signer.id))
   const form = value === undefined ? DELETED : VALUE
-  const digest = digestOf(hash, key, writer.octets.subarray(0, writer.size), form, value)
+  const digest = digestOf(hash, key, writer.view(), form, value)
   if (head.signer !== undefined) writer.bytes(sign(digest))
   const id = idOf(hash, key, digest, form)
   const expiresAt = head.expiresMs === 0 ? NEVER : now + head.expiresMs
   const data = value === undefined ? '' : pack(value)
-  return { key, id, head: pack(writer.finish()), form, data, expiresAt, isChecked: true }
+  return { key, id, head: pack(writer.view()), form, data, expiresAt, isChecked: true }
 }
 
 /**
@@ -159,9 +170,9 @@ export function signedOf(hash: Hash, entry: Entry): { digest: Uint8Array; signat
  * @param since the expiry time is written relative to this instant.
  */
 export function writeEntry(writer: Writer, entry: Entry, since: number): Writer {
-  writer.text1(entry.key).bytes(unpack(entry.head)).u8(entry.form)
+  writer.text1(entry.key).binary(entry.head).u8(entry.form)
   if (entry.form === VALUE) writer.u32(entry.data.length)
-  writer.bytes(unpack(entry.data))
+  writer.binary(entry.data)
   if (entry.expiresAt === NEVER) return writer
   return writer.u64(
     Math.min(Math.max(0, Math.ceil(entry.expiresAt - since)), Number.MAX_SAFE_INTEGER),
@@ -195,10 +206,11 @@ export function readEntry(hash: Hash, bytes: Uint8Array, reader: Reader, since: 
   }
   const data = reader.bytes(form === VALUE ? reader.u32() : form === EXPIRED ? HASH_BYTES : 0)
   if (data.length > 1 + VALUE_BYTES_MAX) throw new WireError(RULE, 'a value is too large')
-  if (form === VALUE) decodeValue(data)
+  const packed = pack(data)
+  if (form === VALUE) decode(packed)
   const expiresAt = form === VALUE && expiresMs > 0 ? since + reader.u64() : NEVER
   const id = idOf(hash, key, digestOf(hash, key, signed, form, data), form)
-  return { key, id, head, form, data: pack(data), expiresAt, isChecked: false }
+  return { key, id, head, form, data: packed, expiresAt, isChecked: false }
 }
 
 /** Whether an entry wins against another one of its key. */
@@ -236,6 +248,11 @@ export function writeIdOf({ id }: Entry): Packed {
   return id.slice(0, -1)
 }
 
+/** @throws WireError unless the data is a value. */
+function decode(data: Packed): unknown {
+  return decodeAsciiValue(data) ?? decodeValue(scratch.clear().binary(data).view())
+}
+
 function fitsKey(key: string): boolean {
   return 3 * key.length <= KEY_BYTES_MAX || utf8(key).length <= KEY_BYTES_MAX
 }
@@ -243,7 +260,7 @@ function fitsKey(key: string): boolean {
 function readHead(reader: Reader): Head {
   const deletes = reader.u32()
   const writes = reader.u64()
-  const run = toHex(reader.bytes(RUN_BYTES))
+  const run = reader.hex(RUN_BYTES)
   const writtenAt = reader.u64()
   const expiresMs = reader.u64()
   const writer = reader.text1()
@@ -251,11 +268,11 @@ function readHead(reader: Reader): Head {
   if (count > SEEN_MAX) throw new WireError(RULE, `an entry lists ${count} runs`)
   const seen: Write[] = []
   while (seen.length < count) {
-    seen.push({ run: toHex(reader.bytes(RUN_BYTES)), writes: reader.u64() })
+    seen.push({ run: reader.hex(RUN_BYTES), writes: reader.u64() })
   }
   const kind = reader.u8()
   if (kind > 1 + VIAS.length) throw new WireError(RULE, `a signer of the unknown kind ${kind}`)
-  const signer = kind === 0 ? undefined : { id: toHex(reader.bytes(ID_BYTES)), via: VIAS[kind - 2] }
+  const signer = kind === 0 ? undefined : { id: reader.hex(ID_BYTES), via: VIAS[kind - 2] }
   return { deletes, writes, run, writtenAt, expiresMs, writer, seen, signer }
 }
 
@@ -266,15 +283,17 @@ function digestOf(
   form: Entry['form'],
   data: Uint8Array | undefined,
 ): Uint8Array {
-  const writer = new Writer().text1(key).bytes(head)
+  const writer = scratch.clear().text1(key).bytes(head)
   if (data !== undefined && form !== DELETED) writer.bytes(form === VALUE ? hash(data) : data)
-  return hash(writer.finish())
+  return hash(writer.view())
 }
 
 function idOf(hash: Hash, key: string, digest: Uint8Array, form: Entry['form']): Packed {
+  const slot = hash(scratch.clear().text1(key).view().subarray(1))
   const id = new Uint8Array(ENTRY_ID_BYTES)
-  id.set(hash(utf8(key)).subarray(0, SLOT_BYTES))
-  id.set(digest.subarray(0, ENTRY_ID_BYTES - SLOT_BYTES - 1), SLOT_BYTES)
+  for (let at = 0; at < ENTRY_ID_BYTES - 1; at++) {
+    id[at] = (at < SLOT_BYTES ? slot[at] : digest[at - SLOT_BYTES]) as number
+  }
   id[ENTRY_ID_BYTES - 1] = form
   return pack(id)
 }

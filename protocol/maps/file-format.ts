@@ -121,7 +121,7 @@ export function encodeBatch(
   const records = new Writer()
   const body = new Writer()
   const add = () => {
-    writeRecord(records, file, offset + records.size, body.octets.subarray(0, body.size))
+    writeRecord(records, file, offset + records.size, body.view())
     body.clear()
   }
   body.u8(CLOCK).bytes(fromHex(bootId)).u64(uptimeMs).u64(now)

@@ -78,7 +78,7 @@ export class MerkleTree {
     const isEmpty = parts.every((part) => part === EMPTY)
     const hash = isEmpty
       ? EMPTY
-      : pack(this.#hash(unpack(parts.join(''))).subarray(0, TREE_HASH_BYTES))
+      : pack(this.#hash(unpack(parts.join(''))).slice(0, TREE_HASH_BYTES))
     hashes.set(index, hash)
     return hash
   }
@@ -94,8 +94,8 @@ export class MerkleTree {
   }
 
   #touch(leaf: number): void {
-    for (const [level, hashes] of this.#hashes.entries()) {
-      hashes.set(leaf >> (4 * (LEAF_LEVEL - level)), undefined)
+    for (let level = 0; level <= LEAF_LEVEL; level++) {
+      this.#hashes[level]?.set(leaf >> (4 * (LEAF_LEVEL - level)), undefined)
     }
   }
 }

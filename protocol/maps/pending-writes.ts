@@ -54,7 +54,8 @@ export class PendingWrites {
    * Makes an entry that wins against all that this node knows of its key. Call release() when it is
    * saved or given up.
    */
-  createPending({ key, value, ...metadata }: Change, now: number): Entry | Excess {
+  createPending(change: Change, now: number): Entry | Excess {
+    const { key, value, writer, writtenAt, expiresMs, signer } = change
     const basis = this.pendingOf(key) ?? this.#table.get(key)
     const keys = Number(basis === undefined)
     const bytes = (value === undefined ? 0 : value.length - 1) - valueBytesOf(basis)
@@ -69,7 +70,16 @@ export class PendingWrites {
     const writes = Math.max(before.writes, this.#writes.get(key) ?? 0) + 1
     if (!Number.isSafeInteger(writes)) return 'counters'
     this.#writes.set(key, writes)
-    const head = { ...metadata, run: this.run, deletes, writes, seen: before.seen }
+    const head = {
+      run: this.run,
+      deletes,
+      writes,
+      writtenAt,
+      expiresMs,
+      writer,
+      seen: before.seen,
+      signer,
+    }
     const entry = createEntry(this.#table.hash, { key, head, value }, now, this.#sign)
     this.#serial = Math.max(this.#serial, this.#table.ownWrites.last) + 1
     entry.serial = this.#serial

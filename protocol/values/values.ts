@@ -21,6 +21,7 @@ const ALL = 1
 const CHANGES = 2
 const SCOPE = 3
 const JSON_DATA = 1
+const NOT_ASCII = /[\x80-\xff]/
 const BYTES_DATA = 2
 
 /** The value of one key, or its deletion. */
@@ -74,7 +75,7 @@ export function encodeValueOrThrow(value: unknown, dates?: Path[]): Uint8Array {
     },
     dates,
   )
-  const data = prefixed(JSON_DATA, utf8(JSON.stringify(tree)))
+  const data = utf8(String.fromCharCode(JSON_DATA) + JSON.stringify(tree))
   if (isDeep(data)) throw new TypeError(`the data has more than ${DEPTH_MAX} levels of nesting`)
   return data
 }
@@ -87,8 +88,22 @@ export function decodeValue(data: Uint8Array): unknown {
   if (data[0] === BYTES_DATA) return data.slice(1)
   if (data[0] !== JSON_DATA) throw new WireError('values.md 3.1', 'data of an unknown kind')
   if (isDeep(data)) throw new WireError('values.md 3.1', 'JSON is nested too deeply')
+  return parseValue(fromUtf8(data.subarray(1)))
+}
+
+/**
+ * A shortcut for data that is kept as a binary string, because ASCII needs no decoding.
+ * @returns undefined unless it is JSON in ASCII that is too short to be nested too deeply.
+ * @throws WireError as decodeValue() does.
+ */
+export function decodeAsciiValue(data: string): unknown {
+  const isShortJson = data.charCodeAt(0) === JSON_DATA && data.length <= 2 * DEPTH_MAX
+  return isShortJson && !NOT_ASCII.test(data) ? parseValue(data.slice(1)) : undefined
+}
+
+function parseValue(json: string): unknown {
   try {
-    return JSON.parse(fromUtf8(data.subarray(1)))
+    return JSON.parse(json)
   } catch {
     throw new WireError('values.md 3.1', 'data is not JSON')
   }

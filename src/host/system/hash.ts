@@ -1,8 +1,12 @@
 // The hash for pieces of files. It is the same on every host.
 
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 
 /** SHA-256. */
 export function sha256(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(createHash('sha256').update(bytes).digest())
+  // A Hash object or a Buffer for the digest would cost more than hashing a small input.
+  const text = hash('sha256', bytes, 'binary')
+  const digest = new Uint8Array(text.length)
+  for (let index = 0; index < text.length; index++) digest[index] = text.charCodeAt(index)
+  return digest
 }

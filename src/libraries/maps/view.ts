@@ -79,10 +79,12 @@ export class View {
   }
 
   #storedEntries(pattern: string): MapEntry[] {
-    return this.#matching(pattern).flatMap((entry) => {
+    const found: MapEntry[] = []
+    for (const entry of this.#matching(pattern)) {
       const value = this.#visibleOf(entry)
-      return value === undefined ? [] : this.#describe(entry, value)
-    })
+      if (value !== undefined) found.push(this.#describe(entry, value))
+    }
+    return found
   }
 
   /**

@@ -150,8 +150,11 @@ export class Writes {
     }
     const { lyre } = scope
     const writtenAt = Math.max(0, Math.floor(lyre.clock.wall()))
-    const metadata = { writer: lyre.name, writtenAt, signer: accessControl.rights.holder }
-    const entry = pendingWrites.createPending({ key, ...contentOf(), ...metadata }, clock.now())
+    const { value, expiresMs } = contentOf()
+    const signer = accessControl.rights.holder
+    const change = { key, value, expiresMs, writer: lyre.name, writtenAt, signer }
+    // Reading the clock takes a system call, and only an entry that expires uses the time.
+    const entry = pendingWrites.createPending(change, expiresMs === 0 ? 0 : clock.now())
     if (typeof entry === 'string') throw this.#excessError(key, entry)
     this.#lost.delete(key)
     return entry
