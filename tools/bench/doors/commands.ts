@@ -16,7 +16,7 @@ const METER = `process.on('exit', () => {
 })`
 
 /** @throws Error if the program fails. */
-async function usOfProgram(folder: string, words: readonly string[]): Promise<number> {
+export async function usOfProgram(folder: string, words: readonly string[]): Promise<number> {
   const meter = join(folder, 'meter.cjs')
   writeFileSync(meter, METER)
   const child = spawn(process.execPath, ['--require', meter, ...words], {
