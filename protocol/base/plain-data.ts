@@ -23,9 +23,9 @@ const BUILT_IN_MEMBERS: ReadonlyMap<string, string> = new Map([
 const PATH_LENGTH_MAX = 120
 
 /**
- * A copy of data as JSON.parse() would give it back. As in JSON, toJSON() is used, so a Date becomes a text, and
- * fields that are undefined or functions are left out. An Error becomes an object with its name,
- * its message and its fields.
+ * A copy of data as JSON.parse() would give it back. As in JSON, toJSON() is used, so a Date
+ * becomes a text, and fields that are undefined or functions are left out. An Error becomes an
+ * object with its name, its message and its fields.
  * @param dates gets the place of each Date.
  * @throws TypeError that names what JSON would lose or change, and its place.
  */

@@ -1,6 +1,6 @@
-// Decides whether the large shouts to one peer leave whole or in pieces, and how many bytes of pieces
-// may be in flight. Whole shouts come first, and show what the link can do. Pieces go on only while
-// they do nearly as well.
+// Decides whether the large shouts to one peer leave whole or in pieces, and how many bytes of
+// pieces may be in flight. Whole shouts come first, and show what the link can do. Pieces go on
+// only while they do nearly as well.
 // Spec: links.md 9.3 to 9.7.
 
 import { Queue } from '../base/queue.ts'

@@ -1,6 +1,6 @@
 // The fast path for the fields of nearly all records: plain data and ordinary errors that fit into
-// the limits, and have no secret. All other fields need the conversion of field-conversion.ts, which
-// gives the same JSON for these.
+// the limits, and have no secret. All other fields need the conversion of field-conversion.ts,
+// which gives the same JSON for these.
 
 import { utf8 } from '../base/bytes.ts'
 import { hasStackTrace } from '../base/machinery.ts'

@@ -139,7 +139,8 @@ export class Circles {
   }
 
   /**
-   * congested() has found a long queue. Only a node with a reader that is behind can be in a circle.
+   * congested() has found a long queue. Only a node with a reader that is behind can be in a
+   * circle.
    * @returns the wait, if the program has asked before.
    */
   handlePoll({ uuid, group }: Receivers): DrainWait | undefined {

@@ -29,7 +29,9 @@ class Camera {
     this.write()
   }
 
-  /** Like the mesh, it sends a PING behind each timed message, and when the machine asks for one. */
+  /**
+   * Like the mesh, it sends a PING behind each timed message, and when the machine asks for one.
+   */
   write() {
     const { machine } = this
     const mailbox = machine.harmony.mailbox(1)
