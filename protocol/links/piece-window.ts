@@ -28,8 +28,8 @@ const PERIOD_MS = 2_000
 /** Pieces that end sooner than this double the time of whole shouts, up to WHOLE_MS_MAX. */
 const PROVEN_MS = 10_000
 const WHOLE_MS_MAX = 64_000
-/** On an overloaded link, pieces may fall this far behind whole shouts in one period. */
-const BEHIND_MS_MAX = 400
+/** On an overloaded link, pieces may get this far behind or ahead of whole shouts in one period. */
+const DRIFT_MS_MAX = 400
 /** After this many shouts in a row that did not wait, a link is no longer overloaded. */
 const CALM_COUNT = 10
 
@@ -231,8 +231,10 @@ export class PieceWindow {
     period.hasAlwaysFitted &&= splitting.windowBytes >= this.#windowBytesMax
     const periodMs = now - period.beganAt
     const isOver = periodMs >= PERIOD_MS
-    const isSlow = period.bytes < (splitting.overloadedRate ?? 0) * (periodMs - BEHIND_MS_MAX)
-    if (isSlow || (isOver && period.hasAlwaysFitted)) this.#endPieces(splitting, now)
+    // Pieces that are far ahead show a faster link, for which their queue is too short.
+    const { overloadedRate: rate } = splitting
+    const hasDrifted = rate !== undefined && Math.abs(period.bytes / rate - periodMs) > DRIFT_MS_MAX
+    if (hasDrifted || (isOver && period.hasAlwaysFitted)) this.#endPieces(splitting, now)
     else if (isOver) this.#period = new Period(now)
   }
 

@@ -107,6 +107,14 @@ t.test('a link that has become slower is measured again at once (links.md 9.6)',
   t.ok(link.run(10_000).lastMs < 30)
 })
 
+t.test('a link that has become faster is measured again at once (links.md 9.6)', async (t) => {
+  const link = new Link()
+  link.rate = 250
+  link.run(15_000).rate = 1_250
+  t.ok(link.msUntil(false) < 500)
+  t.ok(link.msUntil(true) < 4_000)
+})
+
 t.test('pieces end when a shout fits into their window (links.md 9.6)', async (t) => {
   const link = new Link()
   link.isOverloaded = false
