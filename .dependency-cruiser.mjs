@@ -88,7 +88,7 @@ const IMPORTS_ONLY = {
   // The fleet code may use the inside of updates, so that its needs do not become exports.
   'src/fleet/': `protocol/base/ protocol/updates/ protocol/zre/zre.ts src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts ${NODE_INTERNALS} src/base/credentials.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${UNEXPORTED} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/base/text-encoding.ts src/index.ts ${LIBRARY_ENTRIES} ${UNEXPORTED}`,
-  'src/log-store/': `src/index.ts src/json-lines/ src/base/disk-reserve.ts ${HELPERS}`,
+  'src/log-store/': `src/index.ts src/json-lines/ src/base/disk-reserve.ts src/base/disk-helpers.ts protocol/base/json-size.ts ${HELPERS}`,
   'src/pipe/': `src/index.ts src/node/log/foreign-levels.ts src/node/log/stream-backpressure.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS} ${UNEXPORTED}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',

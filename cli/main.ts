@@ -4,8 +4,8 @@
 // there, and `lyre log` saves its records.
 
 import { isMainThread, workerData } from 'node:worker_threads'
-import { useCompileCache } from './compile-cache.ts'
 import { call } from './program.ts'
+import { useCompileCache } from './shared/compile-cache.ts'
 
 /**
  * Time limit for shutting down after a signal. It is only reached if the output is not being read.

@@ -1,7 +1,6 @@
 // Waits until peers have confirmed the messages of a command.
 
 import type { Diagnostics, Peer } from '../../src/index.ts'
-import { askForConfirmations } from '../../src/node/node-internals.ts'
 import type { Visit } from './subcommand-runner.ts'
 
 /**
@@ -36,7 +35,6 @@ export async function waitForDelivery(
   let hopelessAt = Number.POSITIVE_INFINITY
   /** The recipients that have exited while the message still waited for them. */
   const absent = new Set([...awaited].filter((uuid) => lyre.peer(uuid) === undefined))
-  askForConfirmations(lyre)
   for (let pollMs = 2; ; pollMs = Math.min(POLL_MS_MAX, 2 * pollMs)) {
     const open = lyre.diagnostics().peers.filter(isOpen)
     for (const uuid of awaited) {

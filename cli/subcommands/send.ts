@@ -5,6 +5,7 @@ import { comparePeers, sorted } from '../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type Peer, type Synced, TimeoutError, UsageError } from '../../src/index.ts'
 import type { JsonLine } from '../../src/json-lines/event-lines.ts'
+import { askForConfirmations } from '../../src/node/node-internals.ts'
 import {
   completenessOf,
   describeMissing,
@@ -106,6 +107,7 @@ async function send(
     // List the members and send in the same tick, so that no peer can leave in between.
     const members = group === undefined ? peers : membersOf(lyre, group)
     const sent = deliver(lyre, { to, group, peers, content })
+    askForConfirmations(lyre)
     // A count of 0 means that nothing was sent, as when the device lacks the right to shout.
     const { confirmed, lost, missing } = await waitForDelivery(
       visit,

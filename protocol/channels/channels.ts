@@ -40,10 +40,6 @@ export const WAITING_GROUP = '~lyre/lyre/waiting\n'
  * (harmony.md 6.13). No node joins it either.
  */
 export const READ_GROUP = '~lyre/lyre/read\n'
-/** A SHOUT to this group is a piece of a large one (links.md 9). No node joins it either. */
-export const PIECE_GROUP = '~lyre/lyre/piece\n'
-/** The same for the last piece, which stands for the whole SHOUT in all counts. */
-export const LAST_PIECE_GROUP = '~lyre/lyre/last-piece\n'
 /** A node is in this group until its program runs (members.md, "The start"). */
 export const STARTING_GROUP = '~lyre/lyre/starting'
 /** A node is in this group from its event `stop` to its goodbye (harmony.md 6). */

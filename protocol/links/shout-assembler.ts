@@ -3,8 +3,7 @@
 
 import { concatenate, Reader } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { LAST_PIECE_GROUP } from '../channels/channels.ts'
-import { PIECE_BYTES_MIN, type Shout } from './pieces.ts'
+import { LAST_PIECE_GROUP, PIECE_BYTES_MIN, type Shout } from './pieces.ts'
 
 interface ShoutLimits {
   readonly bytesMax: number

@@ -3,8 +3,8 @@
 
 import { concatenate, Writer } from '../base/bytes.ts'
 import { SendBuffers } from '../base/send-buffers.ts'
-import { LAST_PIECE_GROUP, PIECE_GROUP } from '../channels/channels.ts'
 import type { Shout } from './pieces.ts'
+import { LAST_PIECE_GROUP, PIECE_GROUP } from './pieces.ts'
 
 /** What is left of a shout that leaves in pieces. */
 export class ShoutCutter {

@@ -5,11 +5,11 @@ import {
   BEHIND_GROUP,
   isOfLog,
   MEMBERS_GROUP,
-  PIECE_GROUP,
   READ_GROUP,
   TILDE,
   WAITING_GROUP,
 } from '../../channels/channels.ts'
+import { PIECE_GROUP } from '../../links/pieces.ts'
 import type { ZreCommand, ZreMessage } from '../../zre/zre.ts'
 
 /**

@@ -1,9 +1,9 @@
 // Sends the shouts of groups with the policy `keep-latest`, whole or in pieces.
 // Spec: links.md 6 and 9.
 
-import { LAST_PIECE_GROUP } from '../../channels/channels.ts'
 import { PieceWindow } from '../../links/piece-window.ts'
 import type { Shout } from '../../links/pieces.ts'
+import { LAST_PIECE_GROUP } from '../../links/pieces.ts'
 import { ShoutCutter } from '../../links/shout-cutter.ts'
 import type { Frames } from '../../zre/zre.ts'
 import { CROWDED_SHARE, sizeOf } from '../delivery/mailbox-limiter.ts'

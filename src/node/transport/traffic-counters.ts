@@ -1,7 +1,7 @@
 // Counts of the ZRE messages between a node and its peers, and the type of functions that observe
 // each message. A count is only two numbers, because a node may count a million messages a second.
 
-import { PIECE_GROUP } from '../../../protocol/channels/channels.ts'
+import { PIECE_GROUP } from '../../../protocol/links/pieces.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
 import type { Frames, ZreCommand, ZreMessage } from '../../../protocol/zre/zre.ts'
 

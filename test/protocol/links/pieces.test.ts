@@ -1,5 +1,5 @@
 import t from 'tap'
-import { LAST_PIECE_GROUP, PIECE_GROUP } from '../../../protocol/channels/channels.ts'
+import { LAST_PIECE_GROUP, PIECE_GROUP } from '../../../protocol/links/pieces.ts'
 import { ShoutAssembler } from '../../../protocol/links/shout-assembler.ts'
 import { ShoutCutter } from '../../../protocol/links/shout-cutter.ts'
 

@@ -12,7 +12,7 @@ import {
   writeEntry,
 } from '../../../protocol/maps/entry.ts'
 import { decodeValue, encodeValueOrThrow } from '../../../protocol/values/values.ts'
-import { sha256 } from '../../../src/host/system/hash.ts'
+import { hash } from './copies.ts'
 
 const HEAD = {
   deletes: 0,
@@ -35,12 +35,12 @@ t.test('entries keep their values and ids, although they share their buffers', a
   const property = fc.property(fc.array(VALUE), (values) => {
     const encoded = values.map((value) => encodeValueOrThrow(value))
     const entries = encoded.map((value, at) =>
-      createEntry(sha256, { key: `tür/${at}`, head: HEAD, value }, 0, (digest) => digest),
+      createEntry(hash, { key: `tür/${at}`, head: HEAD, value }, 0, (digest) => digest),
     )
     assert.deepEqual(entries.map(decodedOf), encoded.map(decodeValue))
     for (const entry of entries) {
       const bytes = writeEntry(new Writer(), entry, 0).finish()
-      const read = readEntry(sha256, bytes, new Reader(bytes, 'maps.md 1.1'), 0)
+      const read = readEntry(hash, bytes, new Reader(bytes, 'maps.md 1.1'), 0)
       assert.deepEqual(read, { ...entry, isChecked: false })
       assert.deepEqual(headOf(read), HEAD)
     }

@@ -1,7 +1,7 @@
 // Shouts in pieces, between the peer machine and its peers.
 
 import t from 'tap'
-import { LAST_PIECE_GROUP, PIECE_GROUP } from '../../../../protocol/channels/channels.ts'
+import { LAST_PIECE_GROUP, PIECE_GROUP } from '../../../../protocol/links/pieces.ts'
 import { ShoutCutter } from '../../../../protocol/links/shout-cutter.ts'
 import { Machine, uuidOf } from '../../../support/harmony.ts'
 

@@ -3,7 +3,9 @@
 import { mkdirSync, statSync } from 'node:fs'
 import module from 'node:module'
 import { dirname, join } from 'node:path'
-import type { Variables } from '../src/host/system/user-key-path.ts'
+import type { ProcessIo } from './process-io.ts'
+
+type Variables = ProcessIo['variables']
 
 /** Lets others than the owner write. */
 const SHARED_MODE = 0o022

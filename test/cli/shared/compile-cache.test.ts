@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { cacheFolderOf } from '../../cli/compile-cache.ts'
+import { cacheFolderOf } from '../../../cli/shared/compile-cache.ts'
 
 function homeOf(t, mode, files = {}) {
   const home = t.testdir(files)
