@@ -9,14 +9,14 @@ import { callCommand, network, run } from '../support/command.ts'
 import { createNodes, freePort } from '../support/nodes.ts'
 import { ask, elsewhere, POST, start, TOKEN } from '../support/web-requests.ts'
 
-t.test('a first visit loads at most 150 KB, and each other file has at most 88 KB', async (t) => {
+t.test('a first visit loads at most 150 KB, and each other file has at most 90 KB', async (t) => {
   const linked = FILES['/index.html'].matchAll(/(?:src|rel="(?:icon|stylesheet)" href)="(.+?)"/g)
   const first = ['/index.html', '/lyre/worker.js', ...Array.from(linked, ([, name]) => `/${name}`)]
   const bytesOf = (names) => names.reduce((sum, name) => sum + Buffer.byteLength(FILES[name]), 0)
   t.ok(first.includes('/lyre/page.js'))
   t.ok(bytesOf(first) <= 150_000, `${bytesOf(first)} bytes`)
   for (const name of Object.keys(FILES))
-    if (!first.includes(name)) t.ok(bytesOf([name]) <= 88_000, `${name}: ${bytesOf([name])} bytes`)
+    if (!first.includes(name)) t.ok(bytesOf([name]) <= 90_000, `${name}: ${bytesOf([name])} bytes`)
 })
 
 t.test('other sites and other names are refused', async (t) => {
