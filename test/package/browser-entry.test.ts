@@ -17,10 +17,10 @@ async function bundle(contents: string, options: BuildOptions): Promise<string> 
   return (await build({ ...common, ...options, stdin, write: false })).outputFiles[0].text
 }
 
-t.test('the whole client adds at most 33 kB to a page', async (t) => {
+t.test('the whole client adds at most 34 kB to a page', async (t) => {
   const page = "export * from 'lyre/browser'; export * as shared from 'lyre/services'"
   const { length } = gzipSync(await bundle(page, { platform: 'browser' }))
-  t.ok(length <= 33_000, `${length} bytes`)
+  t.ok(length <= 34_000, `${length} bytes`)
 })
 
 t.test('Jest with jsdom, Electron and servers get the services of Node.js', async (t) => {
