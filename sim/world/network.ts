@@ -142,6 +142,11 @@ export class SimulatedMachine {
     return list
   }
 
+  /** It stands still during a sleep, in which a test can still call the machine's nodes. */
+  monotonicMs(nowUs: number): number {
+    return this.isSuspended ? this.#sleptAtMs : this.clock.ms(nowUs)
+  }
+
   /** Puts the whole machine to sleep. */
   suspend(nowUs: number): void {
     this.isSuspended = true
@@ -226,7 +231,7 @@ export class Process {
 
   /** The time of its machine's clock in milliseconds. */
   get now(): number {
-    return this.machine.clock.ms(this.network.clock.nowUs)
+    return this.machine.monotonicMs(this.network.clock.nowUs)
   }
 
   /**
