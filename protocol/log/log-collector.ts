@@ -20,6 +20,7 @@ import {
   type LogSource,
   timeMsOf,
   topicOf,
+  VISITOR_SUFFIX,
 } from './log.ts'
 import type { BatchEntry, LogBatch } from './log-batches.ts'
 
@@ -558,8 +559,11 @@ export class LogCollector {
     if (isUuid(stableId) && node.view.stableId === undefined) {
       node.view = { ...node.view, stableId }
       const uuid = node.view.uuid as Uuid
-      isRestart ||= (this.#uuids.get(stableId) ?? uuid) !== uuid
-      this.#uuids.set(stableId, uuid)
+      // The program's own node follows its visitor, and the two are one restart.
+      if (!node.view.name.endsWith(VISITOR_SUFFIX)) {
+        isRestart ||= (this.#uuids.get(stableId) ?? uuid) !== uuid
+        this.#uuids.set(stableId, uuid)
+      }
     }
     if (isRestart) {
       node.restarts++

@@ -17,6 +17,9 @@ export { LOG_FIELDS_BYTES_MAX } from './field-conversion.ts'
 export { jsonFor, type LogFields } from './fields.ts'
 export { withoutMiddle } from './middle-cut.ts'
 
+/** Ends the name of the visitor that delivers the records of a crashed run (log.md 8.5). */
+export const VISITOR_SUFFIX = '/last-run'
+
 /**
  * The levels and their numbers on the wire. A collector of one level also gets the more severe
  * ones.

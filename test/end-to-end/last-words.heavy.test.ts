@@ -38,7 +38,7 @@ t.test('an uncaught exception reaches a collector after the restart (log.md 8)',
   run('lyre.start()', options)
   await eventually('the restart', () => lines.includes('restart'))
   t.match(
-    lines.slice(0, lines.indexOf('restart') + 1),
+    lines,
     wholeList([
       {
         event: 'crash',

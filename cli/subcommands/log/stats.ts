@@ -1,6 +1,7 @@
 // `lyre log stats`: shows, for each node of saved logs, its records and their rate, gaps, lost
 // peers with the reasons, and round-trip times.
 
+import { VISITOR_SUFFIX } from '../../../protocol/log/log.ts'
 import { BoundedCache, dropOldest } from '../../../src/base/bounded-cache.ts'
 import { compareTexts } from '../../../src/base/sort-order.ts'
 import { sanitize } from '../../../src/base/wording.ts'
@@ -35,8 +36,6 @@ const NODES_MAX = 50_000
 const OPEN_RUNS = 4_096
 /** How many peers are remembered per node, to detect flapping. */
 const PEERS_MAX = 4_096
-/** Ends the name of the visitor that delivers the records of a crashed run (log.md 8.5). */
-const VISITOR_SUFFIX = '/last-run'
 
 /**
  * The flags of `lyre log stats`. It has no filter for events or groups, because filtered records

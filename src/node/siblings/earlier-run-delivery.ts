@@ -2,14 +2,13 @@
 // again. A visitor node does that, so that peers meet the program only when it is ready.
 // Spec: log.md 8.5.
 
-import type { LogLevel } from '../../../protocol/log/log.ts'
+import { type LogLevel, VISITOR_SUFFIX } from '../../../protocol/log/log.ts'
 import { type Headers, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import type { LyreOptions } from '../options/options.ts'
 import type { WarningEvent } from '../warnings/warning-event.ts'
 
 /** How long a start waits for collectors. */
 export const REPORT_MS = 2_000
-const NAME_SUFFIX = '/last-run'
 
 interface Visitor {
   logLevel: LogLevel | 'off'
@@ -23,7 +22,7 @@ export function isDeliveryVisitor(peer: {
   readonly name: string
   readonly headers: Headers
 }): boolean {
-  return peer.name.endsWith(NAME_SUFFIX) && Object.hasOwn(peer.headers, VISITOR_HEADER)
+  return peer.name.endsWith(VISITOR_SUFFIX) && Object.hasOwn(peer.headers, VISITOR_HEADER)
 }
 
 /**
@@ -55,7 +54,7 @@ export function optionsOfDelivery(options: LyreOptions): LyreOptions {
   return {
     ...options,
     // With the name or the headers of the program, it would get the program's messages.
-    name: `${options.name}${NAME_SUFFIX}`,
+    name: `${options.name}${VISITOR_SUFFIX}`,
     headers: { [VISITOR_HEADER]: 'yes' },
     log: { ...options.log, level: 'error' },
     want: [],

@@ -408,6 +408,21 @@ t.test('the last words of a run come before the restart (log.md 6.6, 7.7, 8.1)',
   }
 })
 
+t.test('the visitor of a crashed run is no restart (log.md 6.6)', async (t) => {
+  const world = create()
+  world.subscription()
+  const [batch] = world.poll()
+  for (const [uuid, name] of [
+    [FORMER, 'valve'],
+    [DESK, 'valve/last-run'],
+    [NODE, 'valve'],
+  ]) {
+    world.peer = { ...world.peer, uuid }
+    world.take({ ...batch, node: uuid, name })
+  }
+  t.has(world.events(), wholeList([{ type: 'restart', node: { uuid: NODE } }]))
+})
+
 t.test('a peer cannot send the records of another node (log.md 6.3)', async (t) => {
   const world = create()
   world.log(INFO, 'its own')
