@@ -1,7 +1,7 @@
 // Standard Schema (https://standardschema.dev): what validators such as those of Zod, Valibot and
 // ArkType have in common.
 
-import { formatPath } from '../../protocol/base/plain-data.ts'
+import { formatPath, type Path } from '../../protocol/base/plain-data.ts'
 import { andMore } from '../../protocol/base/short-lists.ts'
 
 /** The result of a validator. */
@@ -40,16 +40,35 @@ export type SchemaOutput<Schema> =
 /** The most issues that a message lists. */
 const ISSUES_MAX = 10
 
+const ISSUES = /* @__PURE__ */ new WeakMap<object, readonly SchemaIssue[]>()
+
+/** Remembers why a validator has refused a value. A field of the error would travel with it. */
+export function withIssues(error: Error, issues: readonly SchemaIssue[] = []): Error {
+  ISSUES.set(error, issues)
+  return error
+}
+
+/** The places that the validator has named, if this was thrown with withIssues(). */
+export function refusedPathsOf(thrown: unknown): Path[] {
+  return Array.from(ISSUES.get(thrown as object) ?? [], pathOf)
+}
+
 /** Such as "arguments[0].colour: Required; arguments[1]: Too small". */
 export function formatIssues(issues: readonly SchemaIssue[], root: string): string {
   const texts = [...issues].slice(0, ISSUES_MAX).map((issue) => formatIssue(issue, root))
   return texts.join('; ') + andMore(issues.length - texts.length, '; ')
 }
 
-function formatIssue({ message, path }: SchemaIssue, root: string): string {
-  const keys = Array.from(path ?? [], (step) => (typeof step === 'object' ? step.key : step))
-  if (keys.length === 0) return message
-  return `${root}${formatPath(keys.map((key) => (typeof key === 'number' ? key : String(key))))}: ${message}`
+function formatIssue(issue: SchemaIssue, root: string): string {
+  const path = pathOf(issue)
+  return path.length === 0 ? issue.message : `${root}${formatPath(path)}: ${issue.message}`
+}
+
+function pathOf({ path }: SchemaIssue): Path {
+  return Array.from(path ?? [], (step) => {
+    const key = typeof step === 'object' ? step.key : step
+    return typeof key === 'number' ? key : String(key)
+  })
 }
 
 /** Whether it is a promise, also one of another library or vm context. */

@@ -11,10 +11,10 @@ import {
   isCollection,
   OMITTED,
 } from '../../protocol/base/data-copies.ts'
-import { hasMembers, isObject, tagOf } from '../../protocol/base/plain-data.ts'
+import { hasMembers, isObject, tagOf, valueAt } from '../../protocol/base/plain-data.ts'
 import { type Field, FieldWatch, type IsKept } from './field-watch.ts'
 import { isSameOutput } from './same-output.ts'
-import { isPromise, type StandardSchema } from './standard-schema.ts'
+import { isPromise, refusedPathsOf, type StandardSchema } from './standard-schema.ts'
 
 export type { IsKept }
 
@@ -111,16 +111,19 @@ function* findStripped(trials: Trials, options: StripOptions): Search<Keys> {
   const { value, output } = trials
   const { suspects, size, hasInstance } = findSuspects(value, output, options.isKept)
   if (suspects.length === 0 ? !hasInstance : yield* trials.remove(suspects)) return trials.removed
-  if (suspects.length === 0 || !(yield* trials.areComparable()))
-    return yield* findUnread(value, options)
 
   // A transformation reads fields that its output lacks, so try each kind, and then its parts.
   const parts = byKind(suspects)
+  if (parts.length === 1 && !hasInstance && trials.wasEachMissed(suspects)) return NO_KEYS
+  if (suspects.length === 0 || !(yield* trials.areComparable()))
+    return yield* findUnread(value, options)
+
   const trialsMax = Math.min(parts.length, KINDS_MAX) + TRIED_VALUES_MAX / size
   for (const [index, part] of parts.entries()) {
     if (index >= trialsMax) break
     const isTried = part.length === suspects.length
-    if ((!isTried && (yield* trials.remove(part))) || part.length === 1) continue
+    if (!isTried && ((yield* trials.remove(part)) || trials.wasEachMissed(part))) continue
+    if (part.length === 1) continue
     const half = Math.ceil(part.length / 2)
     parts.push(part.slice(0, half), part.slice(half))
   }
@@ -134,6 +137,8 @@ class Trials {
   /** The fields that have proved needless. */
   removed = NO_KEYS
   readonly #isFilter: boolean
+  /** What the validator has thrown for the last data without some fields. */
+  #refusal: unknown
 
   constructor(value: unknown, output: unknown, isFilter = false) {
     this.value = value
@@ -150,6 +155,17 @@ class Trials {
     return isNeedless
   }
 
+  /** Whether the validator has asked for each of the fields that remove() has just tried. */
+  wasEachMissed(fields: readonly Field[]): boolean {
+    const missed = keysOf(
+      refusedPathsOf(this.#refusal).map((path) => ({
+        holder: Object(valueAt(this.value, path.slice(0, -1))),
+        key: String(path.at(-1)),
+      })),
+    )
+    return fields.every(({ holder, key }) => missed.get(holder)?.includes(key))
+  }
+
   *areComparable(): Search<boolean> {
     try {
       const again = yield copyData(this.value)
@@ -163,9 +179,17 @@ class Trials {
   *#areNeedless(fields: Keys, all: Keys): Search<boolean> {
     const { value, output } = this
     const isOutput = (other: unknown): boolean => isSameOutput(output, output, other)
+    this.#refusal = undefined
+    let without: unknown
     try {
-      const without = yield replaced(value, all, OMITTED)
-      if (this.#isFilter && isOutput(without)) return true
+      without = yield replaced(value, all, OMITTED)
+    } catch (error) {
+      this.#refusal = error
+      return false
+    }
+    if (this.#isFilter && isOutput(without)) return true
+
+    try {
       const others = [without, yield replaced(value, fields, FOREIGN_VALUE)]
       if (others.every(isOutput)) return true
       // This comes after the trials, so that a default from the clock has changed here too.

@@ -54,6 +54,7 @@ export {
   type SchemaOutput,
   type SchemaResult,
   type StandardSchema,
+  withIssues,
 } from '../base/standard-schema.ts'
 export { type Stripped, withoutStripped } from '../base/stripped-fields.ts'
 export { decodeLeniently } from '../base/text-encoding.ts'

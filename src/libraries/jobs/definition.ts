@@ -11,6 +11,7 @@ import {
   type StandardSchema,
   shown,
   UsageError,
+  withIssues,
   withoutStripped,
 } from '../kit.ts'
 import { JobError, messageOf } from './errors.ts'
@@ -96,7 +97,8 @@ type Part = 'job' | 'result'
 export function validate(queue: QueueDefinition, part: Part, value: unknown): unknown {
   const accept = (result: SchemaResult<unknown>): unknown => {
     if (!result.issues) return result.value
-    throw refusal(queue, part, `is invalid: ${formatIssues(result.issues, part)}`)
+    const { issues } = result
+    throw withIssues(refusal(queue, part, `is invalid: ${formatIssues(issues, part)}`), issues)
   }
   const result = queue[part]?.['~standard'].validate(value) ?? { value }
   return isPromise(result) ? Promise.resolve(result).then(accept) : accept(result)

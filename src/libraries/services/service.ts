@@ -13,6 +13,7 @@ import {
   type Stripped,
   shown,
   UsageError,
+  withIssues,
   withoutStripped,
 } from '../kit.ts'
 import { CallError } from './errors.ts'
@@ -161,7 +162,7 @@ export function validate(
   if (schema === undefined) return value
   const accept = (result: SchemaResult<unknown>): unknown => {
     if (!result.issues) return result.value
-    throw new CallError(code, formatIssues(result.issues, code))
+    throw withIssues(new CallError(code, formatIssues(result.issues, code)), result.issues)
   }
   const result = schema['~standard'].validate(value)
   return isPromise(result) ? Promise.resolve(result).then(accept) : accept(result)

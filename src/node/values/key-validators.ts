@@ -7,8 +7,10 @@ import {
   formatIssues,
   isPromise,
   type SchemaInput,
+  type SchemaIssue,
   type SchemaOutput,
   type StandardSchema,
+  withIssues,
 } from '../../base/standard-schema.ts'
 import { type StripOptions, type Stripped, withoutStripped } from '../../base/stripped-fields.ts'
 import { UsageError } from '../../errors.ts'
@@ -106,6 +108,7 @@ export type Validated =
       readonly failure: string
       /** The validator itself threw or was asynchronous, so the value may be valid. */
       readonly isUndecided?: true
+      readonly issues?: readonly SchemaIssue[]
     }
 
 /**
@@ -172,7 +175,8 @@ export class KeyValidators {
         return { failure, isUndecided: true }
       }
       if (!result.issues) return { value: result.value }
-      return { failure: `the value of ${key} is invalid: ${formatIssues(result.issues, 'value')}` }
+      const { issues } = result
+      return { failure: `the value of ${key} is invalid: ${formatIssues(issues, 'value')}`, issues }
     } catch (error) {
       const reason = error instanceof Error ? error.message : shown(error)
       return { failure: `the validator of ${key} has thrown: ${reason}`, isUndecided: true }
@@ -196,7 +200,7 @@ export class KeyValidators {
     this.checkKey(key)
     const outputOf = (tried: unknown): unknown => {
       const valid = this.validate(key, tried)
-      if (valid.failure !== undefined) throw new UsageError(valid.failure)
+      if (valid.failure !== undefined) throw withIssues(new UsageError(valid.failure), valid.issues)
       if (isPromise(valid.value)) throw new UsageError(`the validator of ${key} gives a promise`)
       return valid.value
     }

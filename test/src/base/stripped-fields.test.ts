@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import * as z from 'zod'
+import { withIssues } from '../../../src/base/standard-schema.ts'
 import { withoutStripped } from '../../../src/base/stripped-fields.ts'
 
 const sentOf = async (schema, value) => (await withoutStripped(value, schema.parse)).sent
@@ -127,4 +128,20 @@ t.test('a validator that deletes in place changes nothing of the program', async
   const given = { ...ADA }
   const { sent } = await withoutStripped(given, async (value) => delete value.pin && value)
   t.strictSame([sent, given], [{ name: 'Ada' }, ADA])
+})
+
+t.test('a field that the validator asks for in each place is tried only once', async (t) => {
+  const Renamed = z.array(z.object({ c: z.number() }).transform(({ c }) => ({ celsius: c })))
+  let count = 0
+  const validate = (value) => {
+    count++
+    const { data, error } = Renamed.safeParse(value)
+    if (error) throw withIssues(new Error('invalid'), error.issues)
+    return data
+  }
+  const rows = Array.from({ length: 100 }, (_, c) => ({ c }))
+  t.strictSame([withoutStripped(rows, validate).sent, count], [rows, 2])
+
+  const withPins = rows.map((row) => ({ ...row, pin: 7 }))
+  t.strictSame(withoutStripped(withPins, validate).sent, rows, 'and others still go')
 })
