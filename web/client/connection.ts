@@ -26,6 +26,11 @@ const COMMANDS_MAX = 100_000
  * tab can send at most 64 KiB.
  */
 const BATCH_LENGTH = 20_000
+/**
+ * Fewer characters of lines wait for the next post to confirm them. A post of their own would hold
+ * up the next command. This is far below the server's mark, which also counts an overhead.
+ */
+const UNCONFIRMED_LENGTH_MAX = 8_192
 /** The slowest expected upload rate. A slower post times out and is sent again. */
 const CHARACTERS_PER_MS = 50
 /**
@@ -72,6 +77,8 @@ export class Connection {
   #timer: number | undefined
   #isPosting = false
   #isDue = false
+  /** The characters that have arrived since the last post began. */
+  #unconfirmedLength = 0
   readonly #open = new Set<Promise<unknown>>()
 
   constructor(handlers: ConnectionHandlers) {
@@ -156,9 +163,10 @@ export class Connection {
   #listen(): void {
     this.#stopListening()
     this.#attempt++
-    this.#endListening = listen(this.#token, this.#session.id, (json) =>
-      this.#receive(JSON.parse(json)),
-    )
+    this.#endListening = listen(this.#token, this.#session.id, (json) => {
+      this.#unconfirmedLength += json.length
+      this.#receive(JSON.parse(json))
+    })
     this.#resetSilenceTimer()
   }
 
@@ -188,6 +196,10 @@ export class Connection {
       if (to === undefined) this.#handlers.line?.(message.line)
       else if (error === undefined) reply?.resolve(result as never)
       else reply?.reject(errorFromData(error as ErrorData))
+
+      // A line can make room for commands that the server has put off.
+      const hasPutOff = !this.#isPosting && session.commands.length > 0
+      if (!hasPutOff && this.#unconfirmedLength < UNCONFIRMED_LENGTH_MAX) return
     }
     void this.#post()
   }
@@ -233,6 +245,7 @@ export class Connection {
   async #exchange(): Promise<void> {
     const session = this.#session
     const batch = this.#nextBatch(false)
+    this.#unconfirmedLength = 0
     const response = await this.#fetch(batch, false)
     const text = await response.text()
     if (session !== this.#session || this.#stream === '') return
@@ -248,7 +261,8 @@ export class Connection {
       const { length } = session.commands.splice(0, Number(text) + 1 - session.first)
       session.first += length
       session.isNew = false
-      if (length > 0 && session.commands.length > 0) this.#isDue = true
+      const hasMoved = length > 0 || this.#unconfirmedLength > 0
+      if (hasMoved && session.commands.length > 0) this.#isDue = true
     }
   }
 

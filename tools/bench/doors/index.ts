@@ -6,6 +6,15 @@ import { LOGGING } from './logging.ts'
 import { MAPS } from './maps.ts'
 import { SAVED_LOGS } from './saved-logs.ts'
 import { STREAMS } from './streams.ts'
+import { TABS } from './tabs.ts'
 import { TYPED } from './typed.ts'
 
-export const DOORS: readonly Door[] = [TYPED, LOGGING, MAPS, COMMANDS, SAVED_LOGS, STREAMS].flat()
+export const DOORS: readonly Door[] = [
+  TYPED,
+  LOGGING,
+  MAPS,
+  COMMANDS,
+  SAVED_LOGS,
+  STREAMS,
+  TABS,
+].flat()
