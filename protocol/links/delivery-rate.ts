@@ -50,6 +50,11 @@ export class DeliveryRate {
     return this.#isAssumed ? Math.max(this.#sampledRate, ASSUMED_RATE) : this.#sampledRate
   }
 
+  /** The rate without any assumption. 0 before the first answer. */
+  get shownBytesPerMs(): number {
+    return this.#sampledRate
+  }
+
   /**
    * The rate for senders that fill the link. One rate sample of a full link already replaces the
    * assumption here, because a second window of the assumed size could take many seconds.

@@ -3,6 +3,7 @@
 // and their product is the data that fills the link. Start here to read this folder.
 // Spec: links.md.
 
+import { NEVER } from '../base/time.ts'
 import { ASSUMED_RATE, assumedRateOf, DeliveryRate } from './delivery-rate.ts'
 import { FRESH_MS, LITTLE_BYTES, QUEUE_MS, type RttSample } from './links.ts'
 import { MinimumRtt } from './minimum-rtt.ts'
@@ -95,6 +96,12 @@ export class LinkEstimate {
 
   #windowBytesAt(bytesPerMs: number, queueMs: number): number {
     return Math.max(LITTLE_BYTES, bytesPerMs * (this.roundTripMs + queueMs))
+  }
+
+  /** The round trip of a PING behind this many bytes, at a rate that the link has really shown. */
+  answerMs(aheadBytes: number): number {
+    const rate = this.#rate.shownBytesPerMs
+    return rate > 0 ? this.roundTripMs + aheadBytes / rate : NEVER
   }
 
   /** How long a message waits behind this many bytes, beyond the link's minimum RTT. */

@@ -35,7 +35,7 @@ import {
 import type { MessageCounts, Withdrawal } from './peer/queued-message.ts'
 import { PeerMachineState } from './peer-machine-state.ts'
 import {
-  isAnswering,
+  isConfirming,
   mustProgramWait,
   mustWait,
   mustWaitForAnyMember,
@@ -773,7 +773,7 @@ export class Harmony {
       (peer) =>
         peer === undefined ||
         peer.isObserver ||
-        (peer.mailbox.congested && isAnswering(state, peer, at)),
+        (peer.mailbox.congested && isConfirming(state, peer, at)),
     )
   }
 

@@ -70,7 +70,12 @@ if (sender !== undefined) {
     const end = performance.now() + ms
     const isDue = () => performance.now() < end || (until !== undefined && !(exits[until] >= 1))
     for (let count = 0; count === 0 || isDue(); count++) {
-      lyre.shout(GROUP, content)
+      try {
+        lyre.shout(GROUP, content)
+      } catch (error) {
+        // It is a burst until the node can see that the stalled peer no longer confirms.
+        if (sender.waits || error.name !== 'UsageError') throw error
+      }
       if (sender.waits && lyre.congested({ group: GROUP })) await lyre.drained({ group: GROUP })
       if (count % countPerTurn === 0) {
         rssMax = Math.max(rssMax, process.memoryUsage.rss())

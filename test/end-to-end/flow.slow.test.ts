@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { type LyreOptions, text } from '../../src/index.ts'
+import { sendPastBurst } from '../support/bursts.ts'
 import { type Child, startChild } from '../support/child.ts'
 import { eventually } from '../support/heard.ts'
 import { createNode, createNodes, freePort, type Node } from '../support/nodes.ts'
@@ -289,7 +290,7 @@ t.test('several peers that do not read share one limit', async (t) => {
   while (exits().length < 3) {
     // Each peer gets its own bytes, because those of a shout count once.
     for (const uuid of uuids) {
-      const queued = lyre.whisper(uuid, ['.', new Uint8Array(2 ** 14)])
+      const queued = await sendPastBurst(() => lyre.whisper(uuid, ['.', new Uint8Array(2 ** 14)]))
       if (uuid === bob) toBob += queued
     }
     most = Math.max(most, lyre.diagnostics().messages.waitingBytes)

@@ -5,6 +5,7 @@
 
 import t, { type Test } from 'tap'
 import type { LyreOptions } from '../../src/index.ts'
+import { sendPastBurst } from '../support/bursts.ts'
 import { type Child, startChild } from '../support/child.ts'
 import { eventually } from '../support/heard.ts'
 import { createNode, forgeBeacon, freePort, type Node } from '../support/nodes.ts'
@@ -91,7 +92,7 @@ t.test('a suspended process exits when too much waits for it', async (t) => {
   bob.kill('SIGSTOP')
   const content = new Uint8Array(2 ** 18)
   let count = 0
-  while (alice.lyre.whisper(uuid, content) === 1) {
+  while ((await sendPastBurst(() => alice.lyre.whisper(uuid, content))) === 1) {
     if (++count % 4 === 0) await new Promise((resolve) => setImmediate(resolve))
   }
   t.match(await alice.next('exit', 'bob'), { cause: 'limit' })

@@ -12,6 +12,7 @@ import { connect, isIP } from 'node:net'
 import t, { type Test } from 'tap'
 import { decodeZre, encodeIdentity } from '../../protocol/zre/zre.ts'
 import { createLyre, text } from '../../src/index.ts'
+import { sendPastBurst } from '../support/bursts.ts'
 import { eventually } from '../support/heard.ts'
 import { dialAs } from '../support/link.ts'
 import { memory } from '../support/memory.ts'
@@ -101,8 +102,8 @@ t.test('W14: an application that never reads its events delays no peer', async (
   for await (const event of unread) {
     read.push(event.type === 'overrun' ? `${event.count} missed` : event.type)
   }
-  t.equal(read.length, 1_001)
-  t.match(read.at(-1), /^19\d{3} missed$/, 'and the reader is told in the end')
+  t.match(read[1_000], /^19\d{3} missed$/, 'and the reader is told')
+  t.same(read.slice(1_001, -1), ['whisper', 'whisper'], 'bob sent these before he could know')
 })
 
 t.test('W16: a node that restarts sends beacons again and is found', async (t) => {
@@ -163,7 +164,8 @@ t.test('W19: a peer that does not read gets whole messages in order', async (t) 
   inboxSocket.pause()
   const body = pattern(40_000)
   let sentCount = 0
-  while (alice.lyre.whisper(uuid, [String(sentCount), body, 'end']) === 1) {
+  const send = () => alice.lyre.whisper(uuid, [String(sentCount), body, 'end'])
+  while ((await sendPastBurst(send)) === 1) {
     // Sends in parts, so that the socket and the queue behind it are full at the end.
     if (++sentCount % 10 === 0) await new Promise((resolve) => setImmediate(resolve))
     if (sentCount % 100 === 0) await undisturbed(t, nodes)

@@ -25,6 +25,8 @@ const JUST_IN_TIME_MS = 20
 const LARGE_ROUND_TRIPS = 4
 /** Only one larger shout of a group is in flight on a link that has not been measured. */
 const UNMEASURED_BYTES_MAX = 32_768
+/** A healthy peer may answer this much later than its link allows, as when it handles a message. */
+const LATE_MS_MAX = 250
 
 /**
  * Whether a sender should wait before it sends more to a peer.
@@ -110,8 +112,20 @@ function hasRoom({ mailboxLimiter }: PeerMachineState, { mailbox }: PeerRecord):
   return !mailbox.congested || !mailboxLimiter.isCrowded(mailbox)
 }
 
+/**
+ * Whether a peer still confirms, at the pace that its link has shown. A steady sender can fill the
+ * queue of a peer that has stopped before that peer counts as paused (harmony.md 7.17).
+ */
+export function isConfirming(state: PeerMachineState, peer: PeerRecord, now: number): boolean {
+  if (!peer.canAnswerPing || !isAnswering(state, peer, now)) return false
+  const request = state.confirmations.requestTo(peer)
+  const { estimate } = peer.mailbox
+  if (request === undefined || estimate === undefined) return true
+  return now < request.progressAt + estimate.answerMs(request.aheadBytes ?? 0) + LATE_MS_MAX
+}
+
 /** Whether a peer is responsive, and has not paused. */
-export function isAnswering(state: PeerMachineState, peer: PeerRecord, now: number): boolean {
+function isAnswering(state: PeerMachineState, peer: PeerRecord, now: number): boolean {
   return isResponsive(peer) && now < state.confirmations.pauseAt(peer)
 }
 

@@ -58,6 +58,19 @@ for (const [name, pauseMs, hasOther, isRefused] of [
   })
 }
 
+t.test('a steady publisher goes on if its only receiver suddenly stops', async (t) => {
+  const { simulation, ada, bob, seen } = await pair(t, { limits: { queueBytesMax: 1_000_000 } })
+  ada.on('warning', () => {})
+  const publish = async () => {
+    for (let count = 0; seen.exits === 0; count++) {
+      if (count === 100) simulation.pause(bob)
+      ada.shout('G', new Uint8Array(50_000))
+      await simulation.sleep(40)
+    }
+  }
+  await t.resolves(simulation.runUntil(publish()))
+})
+
 t.test('a burst never throws under an overflow policy', async (t) => {
   const { ada } = await pair(t, { overflow: { G: 'drop-oldest' } })
   for (let count = 0; count < 100; count++) ada.shout('G', PICTURE)
