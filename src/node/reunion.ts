@@ -4,6 +4,7 @@
 // Spec: harmony.md 4.18.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
+import { listFirst } from '../../protocol/base/short-lists.ts'
 import { sizeOf } from '../../protocol/peers/delivery/mailbox-limiter.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { type Frames, isObserver } from '../../protocol/zre/zre.ts'
@@ -12,12 +13,13 @@ import type { NodeContext } from './wiring/node-context.ts'
 
 /** What a small message takes in memory beside its content. */
 const MESSAGE_BYTES = 256
+const NAMED_MAX = 5
 
 interface HeldMessage {
-  /** @returns the number of its recipients. */
-  readonly send: () => number
+  readonly send: () => void
+  readonly isRecipient: (peer: Peer) => boolean
   /** The peers that the program was told of. */
-  readonly recipients: readonly Uuid[]
+  readonly recipients: readonly Peer[]
 }
 
 export class Reunion {
@@ -54,16 +56,16 @@ export class Reunion {
     uuid: Uuid | undefined,
     group: string | undefined,
     frames: Frames,
-    send: (frames: Frames) => number,
+    send: (frames: Frames) => void,
   ): number {
     const isRecipient = (peer: Peer): boolean =>
       group === undefined ? peer.uuid === uuid : peer.groups.includes(group) && !isObserver(peer)
     const present = this.#node.harmony.peers()
     const known = [...(this.peers ?? []), ...present].filter(isRecipient)
-    const recipients = [...new Set(known.map((peer) => peer.uuid))]
+    const recipients = [...new Map(known.map((peer) => [peer.uuid, peer])).values()]
 
     const copy = frames.map((frame) => Uint8Array.from(frame))
-    this.#held.push({ send: () => send(copy), recipients })
+    this.#held.push({ send: () => send(copy), isRecipient, recipients })
     this.bytes += MESSAGE_BYTES + sizeOf(frames)
     if (this.bytes > this.#node.settings.limits.queueBytesMax / 2) this.end()
     return recipients.length
@@ -78,15 +80,25 @@ export class Reunion {
     this.#held = []
     this.#ending?.abort(END)
 
-    const isGone = (uuid: Uuid): boolean => this.#node.harmony.peer(uuid) === undefined
-    const shortCount = held.filter(
-      ({ send, recipients }) => send() < recipients.length || recipients.some(isGone),
-    ).length
+    const missed = held.map((message) => this.#send(message)).filter(({ length }) => length > 0)
     this.#node.waiters.settle()
-    if (shortCount === 0) return
-    const messages = shortCount === 1 ? '1 message has' : `${shortCount} messages have`
-    const text = `${messages} missed a peer that has left while this program was blocked: use a feed for data that must arrive`
-    this.#node.usageWarnings.warn('work-unsent', text, {}, 'blocked')
+    if (missed.length === 0) return
+    const messages = missed.length === 1 ? '1 message has' : `${missed.length} messages have`
+    const names = listFirst([...new Set(missed.flat().map(({ name }) => name))], NAMED_MAX)
+    const text = `${messages} missed ${names}, which left while this program was blocked: use a feed for data that must arrive`
+    // Each block is a topic of its own, because no exit counts these messages.
+    const topic = `blocked until ${this.#node.host.clock.now()}`
+    this.#node.usageWarnings.warn('work-unsent', text, {}, topic)
+  }
+
+  /** @returns the recipients that the message has missed. */
+  #send({ send, isRecipient, recipients }: HeldMessage): Peer[] {
+    const missed = recipients.filter(({ uuid }) => {
+      const peer = this.#node.harmony.peer(uuid)
+      return peer === undefined || !isRecipient(peer)
+    })
+    send()
+    return missed
   }
 
   async #awaitPeers(signal: AbortSignal): Promise<void> {

@@ -119,6 +119,12 @@ export class Observer {
     const named = [...this.#metNames].filter((name) => words.includes(name))
     if (named.length === 0) this.#fault(`${code} names no peer: ${text}`)
     for (const name of named) this.unconfirming.add(name)
+
+    // Messages that waited after a block have missed peers whose exits came before.
+    if (!words.includes('blocked:')) return
+    for (const uuid of this.#sent.keys()) {
+      if (isUuid(uuid) && !this.contacts.has(uuid)) this.lose(uuid, null)
+    }
   }
 
   /** Sends the next whisper to a peer. It counts if it was queued. */

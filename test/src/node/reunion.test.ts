@@ -1,5 +1,6 @@
 /** What a program sends after a block arrives, although its peers have forgotten it. */
 
+import { once } from 'node:events'
 import t from 'tap'
 import { text } from '../../../src/index.ts'
 import { startNodes } from '../../support/simulation.ts'
@@ -36,12 +37,14 @@ t.test('a shout, a whisper and a stop after a block of 35 s arrive in order', as
   t.strictSame([counts, heard, codes], [[1, 1], ['expired', 'done', 'bye', 'goodbye'], []])
 })
 
-t.test('a message is named if its peer has left during the block', async (t) => {
+t.test('a warning names the peer that has left during the block', async (t) => {
   const { simulation, backup, monitor, codes, block } = await begin(t)
+  const warned = once(backup, 'warning')
   simulation.schedule(33_000, () => void monitor.stop())
   await block(35_000, () => backup.shout('BACKUPS', 'done'))
   await simulation.run(11_000)
   t.strictSame(codes, ['work-unsent'])
+  t.match((await warned)[0].text, /^1 message has missed monitor, which left/)
 })
 
 t.test('after a short block, a message does not wait for a silent peer', async (t) => {
