@@ -3,7 +3,7 @@
 // Spec: members.md 5 and 6.
 
 import { cut, type Uuid } from '../../base/bytes.ts'
-import { publicGroups } from '../../channels/channels.ts'
+import { publicGroups, STARTING_GROUP } from '../../channels/channels.ts'
 import { NO_HEADERS } from '../../zre/zre.ts'
 import { DIAL } from '../dialling/dial-scheduler.ts'
 import { LISTEN_MS } from '../dialling/discovery-progress.ts'
@@ -175,7 +175,8 @@ export class MemberSync {
     )
     const isOver = isStuck || now >= this.#begunAt + longestMs
     const mayEnd = hasSearched || (this.#isTooShort && this.#listCollector.haveAnswered)
-    const isFinal = isOver || (mayEnd && awaited.length === 0 && !this.#awaitsWitness())
+    const isAnswered = awaited.length === 0 && !this.#awaitsWitness() && !this.#awaitsStart(now)
+    const isFinal = isOver || (mayEnd && isAnswered)
     this.#steppedAt = now
 
     // A wait that has run out of time counts too, or short waits would search for ever.
@@ -274,6 +275,15 @@ export class MemberSync {
     return [...this.#state.peers.values()].some(
       (peer) => isNeeded(peer) && peer.state === 'entered' && !this.#barriers.hasPassed(peer),
     )
+  }
+
+  /** Whether the group is empty, but a starting peer may be about to join it (members.md 5.10). */
+  #awaitsStart(now: number): boolean {
+    const { group, listens } = this.#options
+    if (group === '' || listens === 'never' || this.#isRepeat || this.#isLate(now)) return false
+    const present = [...this.#state.peers.values()].filter(({ state }) => state === 'entered')
+    const isStarting = ({ groups }: PeerRecord): boolean => groups.has(STARTING_GROUP)
+    return present.some(isStarting) && !present.some((peer) => answersIn(peer, group))
   }
 
   #missing(isVouched: boolean): Peer[] {

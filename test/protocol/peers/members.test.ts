@@ -640,6 +640,20 @@ for (const [name, standing, isRefused, waitMs] of [
   })
 }
 
+t.test('a search that finds no member awaits a starting peer (members.md 5.10)', async (t) => {
+  const isFinalWith = (groups) => {
+    const node = new Node(2, { hello: { 1: { groups }, 2: { groups: [STARTING_GROUP] } } })
+    node.begin({ group: 'G' })
+    node.list(1, [], { group: 'G' })
+    node.list(2, [], { group: 'G' })
+    const { isFinal } = node.answer(1, 2)
+    node.say(-2, { type: 'leave', group: STARTING_GROUP, status: 1 })
+    return [isFinal, node.step().isFinal]
+  }
+  t.strictSame(isFinalWith([]), [false, true])
+  t.strictSame(isFinalWith(['G']), [true, true])
+})
+
 t.test('a later wait listens only if more members may turn up (members.md 6.1)', async (t) => {
   const listensAfter = (act, group = '') => {
     const node = new Node(2)
