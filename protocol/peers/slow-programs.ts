@@ -28,6 +28,11 @@ export class SlowPrograms {
     this.#input = input
   }
 
+  /** Whether any peer has reported that its program is behind. */
+  get isAnyBehind(): boolean {
+    return this.#state.slowReceivers.behind.size > 0
+  }
+
   /** A message of this peer has arrived while the program is behind. */
   reportBehind(sender: Uuid, now: number): void {
     const peer = this.#state.peers.get(sender)
@@ -50,9 +55,15 @@ export class SlowPrograms {
   }
 
   /** See reportAwaited() in backlog-reports.ts. */
-  reportAwaited(waits: readonly Receivers[], mayName: boolean, now: number): void {
-    const peers = [...new Set(waits.flatMap((receivers) => this.#behindAmong(receivers)))]
-    this.#input(now, () => reportAwaited(this.#state, peers, mayName))
+  reportAwaited(
+    waits: readonly Receivers[],
+    passed: readonly Receivers[] | undefined,
+    now: number,
+  ): void {
+    const peersOf = (some: readonly Receivers[]): PeerRecord[] => [
+      ...new Set(some.flatMap((receivers) => this.#behindAmong(receivers))),
+    ]
+    this.#input(now, () => reportAwaited(this.#state, peersOf(waits), passed && peersOf(passed)))
   }
 
   /** Whether one of these peers is known to wait for this node. */

@@ -59,7 +59,7 @@ export class Congestion {
   /** See `Lyre.congested()`. Loops call this for each message. */
   isCongested(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {
     const isLong =
-      this.#isQueueLong(uuid, group, everyMember) && this.#mustWait({ uuid, group }, everyMember)
+      this.#ask(uuid, group, everyMember) && this.#mustWait({ uuid, group }, everyMember)
     if (!isLong) this.#circles.endPoll(uuid, group)
     return isLong || this.#isTurnOverdue()
   }
@@ -85,7 +85,7 @@ export class Congestion {
       await new Promise<void>((resolve) => clock.timer(resolve).set(clock.now() + 1))
     }
 
-    const isLong = this.#isQueueLong(uuid, group, everyMember)
+    const isLong = this.#ask(uuid, group, everyMember)
     const wait = isLong ? this.#circles.beginWait({ uuid, group }) : undefined
     // A member that stops answering changes the result without any event.
     const pauseTimer = clock.timer(() => this.#waiters.settle())
@@ -161,6 +161,14 @@ export class Congestion {
     everyMember: boolean | undefined,
   ): boolean {
     return this.#harmony.slowPrograms.pastCircle(() => this.#isQueueLong(uuid, group, everyMember))
+  }
+
+  /** Like #isQueueLong(), for a question of the program. */
+  #ask(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {
+    if (this.#isQueueLong(uuid, group, everyMember)) return true
+    // A member that is passed over during an outage must not drop what is sent meanwhile.
+    if (this.#harmony.slowPrograms.isAnyBehind) this.#circles.announceWait({ uuid, group })
+    return false
   }
 
   #isQueueLong(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {

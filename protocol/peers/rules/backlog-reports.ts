@@ -103,12 +103,13 @@ export function announceWait(state: PeerMachineState, peers: readonly PeerRecord
 /**
  * A reader of our program stands still while the program waits for these peers (links.md 8.5).
  * @param peers empty once that has ended.
- * @param mayName false if the node has let messages through, but its reader has still taken none.
+ * @param passed undefined unless the node has let waits pass, and its reader has still taken
+ *   nothing. Then: the peers of such waits that have not ended.
  */
 export function reportAwaited(
   state: PeerMachineState,
   peers: readonly PeerRecord[],
-  mayName: boolean,
+  passed: readonly PeerRecord[] | undefined,
 ): void {
   const { slowReceivers } = state
   const awaited = new Set<Uuid>()
@@ -116,6 +117,7 @@ export function reportAwaited(
     const report = slowReceivers.behind.get(peer)
     if (report === undefined) continue
     report.isInCircle ||= report.awaited?.includes(state.options.uuid) === true
+    const mayName = passed === undefined || (passed.includes(peer) && !report.isInCircle)
     if (mayName) for (const uuid of [peer.uuid, ...(report.awaited ?? [])]) awaited.add(uuid)
   }
 

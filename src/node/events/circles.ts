@@ -110,8 +110,7 @@ export class Circles {
     const wait = { uuid, group, beganAt: node.clock.now(), turnBytes: 0, mayPass: false }
     this.#waits.add(wait)
     this.#hasWaitEnded = false
-    node.slowPrograms().announceWait(wait, node.commandTime())
-    node.write()
+    this.announceWait(wait)
     if (this.#readers.size === 0) return wait
 
     const hasPass = [...this.#readers.values()].some((one) => one.passCount < one.passesNeeded)
@@ -130,6 +129,13 @@ export class Circles {
     }
     if (this.#waits.size === 1) this.#arm()
     return wait
+  }
+
+  /** Tells those of the receivers that are behind that the program waits when it has to. */
+  announceWait(receivers: Receivers): void {
+    const node = this.#node
+    node.slowPrograms().announceWait(receivers, node.commandTime())
+    node.write()
   }
 
   endWait(wait: DrainWait): void {
@@ -193,8 +199,9 @@ export class Circles {
     const standing = [...this.#readers].filter(([, reader]) => now >= standstillAt(reader))
     const waits = standing.length === 0 ? [] : [...this.#waits]
 
-    const mayName = standing.some(([, { passCount }]) => passCount === 0)
-    slowPrograms.reportAwaited(waits, mayName, node.commandTime())
+    const hasPassed = standing.every(([, { passCount }]) => passCount > 0)
+    const passed = hasPassed ? waits.filter(({ mayPass }) => mayPass) : undefined
+    slowPrograms.reportAwaited(waits, passed, node.commandTime())
     this.#isReported = waits.length > 0
     node.write()
 

@@ -83,15 +83,24 @@ t.test(
     const { machine, slowPrograms, report, sent } = begin()
     slowPrograms.reportBehind(uuidOf(1), machine.now)
     report(2, 7)
-    slowPrograms.reportAwaited([ALL], true, machine.now)
-    slowPrograms.reportAwaited([ALL], true, machine.now)
+    slowPrograms.reportAwaited([ALL], undefined, machine.now)
+    slowPrograms.reportAwaited([ALL], undefined, machine.now)
     t.strictSame(sent(), [`1 behind 01 ${uuidOf(2)}${uuidOf(7)}`])
     t.notOk(slowPrograms.isInCircle(ALL))
 
-    slowPrograms.reportAwaited([ALL], false, machine.now)
+    slowPrograms.reportAwaited([ALL], [], machine.now)
     t.strictSame(sent(), ['1 behind 01'])
   },
 )
+
+t.test('a peer is still named if it holds up a wait that may pass (links.md 8.5)', async (t) => {
+  const { machine, slowPrograms, report, sent } = begin()
+  slowPrograms.reportBehind(uuidOf(1), machine.now)
+  report(1, 0)
+  report(2)
+  slowPrograms.reportAwaited([ALL], [ALL], machine.now)
+  t.strictSame(sent(), [`1 behind 01 ${uuidOf(2)}`])
+})
 
 t.test('a wait passes only the peers of a circle, until it ends (links.md 8.6)', async (t) => {
   const { machine, slowPrograms, report } = begin()
@@ -99,7 +108,7 @@ t.test('a wait passes only the peers of a circle, until it ends (links.md 8.6)',
     slowPrograms.pastCircle(() => machine.harmony.congested(uuidOf(peer), undefined))
   report(1, 0)
   report(2)
-  slowPrograms.reportAwaited([ALL], true, machine.now)
+  slowPrograms.reportAwaited([ALL], undefined, machine.now)
   report(1)
   t.ok(slowPrograms.isInCircle({ ...ALL, uuid: uuidOf(1) }))
   t.strictSame([isHeldBy(1), isHeldBy(2)], [false, true])

@@ -181,6 +181,24 @@ t.test('a relay that waits long for its sink does not count as stuck', async (t)
   t.strictSame([seen.missedCount, source.sentCount < 100], [0, true])
 })
 
+t.test('a member that is behind gets all that was sent during its outage', async (t) => {
+  const { simulation, programs, seen, until } = await begin(t, 'source', 'sink', 'other')
+  const [source, sink, other] = programs
+  other.lyre.join('sink')
+  other.listen(() => {})
+  void sink.loop(() => simulation.sleep(2_000))
+  await simulation.run(1_000)
+  for (let count = 0; count < 20; count++) source.lyre.shout('sink', Uint8Array.of(0))
+  await simulation.run(1_000)
+
+  simulation.partition([[sink.lyre]])
+  await simulation.run(7_000)
+  await simulation.runUntil(source.flood('sink', 100))
+  simulation.heal()
+  await until(() => sink.count + seen.missedCount === 120)
+  t.equal(seen.missedCount, 0)
+})
+
 t.test('a sender that does not wait loses messages, and one beside it does not', async (t) => {
   const { simulation, programs, seen, until } = await begin(t, 'polite', 'rude', 'sink')
   const [polite, rude, sink] = programs
