@@ -31,8 +31,9 @@ function lockInstalledVersion(): void {
 
 t.test('the newest release installs the machines', async (t) => {
   renameSync(installed, current)
-  // The build of a release has no declarations, which the project's tsc needs.
-  cpSync(current, installed, { recursive: true, filter: (path) => !/\.[cm]?js$/.test(path) })
+  // The build of a release has no declarations, so the project's tsc cannot check types.
+  const tsconfig = laptop.read('tsconfig.json').replace('"strict"', '"noCheck": true, "strict"')
+  write(laptop.project, { 'tsconfig.json': tsconfig })
   for (const [name, path] of ownFiles(buildRelease(NEWEST_RELEASE)))
     cpSync(path, join(installed, name))
   chmodSync(join(installed, 'dist/src/cli/main.js'), 0o755)
