@@ -398,7 +398,7 @@ class RunInProgress {
     this.#plan = plan
     this.#watch = watch
     this.#untilMs = untilMs
-    this.#workload = createWorkload(plan.workload, random.fork('workload'), {
+    this.#workload = createWorkload(plan, random.fork('workload'), {
       ask: (lyre) => this.#ask(lyre),
       ledger: () => this.#checker.ledger,
     })

@@ -12,6 +12,7 @@ import { SLOT_HEADER } from '../checker/encryption-checks.ts'
 import { LOGGED_AT } from '../checker/log-checks.ts'
 import type { ProgramLedger } from '../checker/program-ledger.ts'
 import type { Random } from '../world/random.ts'
+import type { Faults } from './faults/fault-options.ts'
 import { ObviousPrograms } from './obvious/obvious-programs.ts'
 import { drawRotatedNetwork, drawSealedNetwork } from './run-networks.ts'
 import type { NodeSlot, RunNodes } from './run-nodes.ts'
@@ -82,7 +83,7 @@ export type Ask = (lyre: Lyre) => void
  *   workload.
  */
 export function createWorkload(
-  name: WorkloadName,
+  { workload: name, faults }: { readonly workload: WorkloadName; readonly faults: Faults },
   random: Random,
   checks: { readonly ask: Ask; readonly ledger: () => ProgramLedger },
 ): Workload {
@@ -113,7 +114,7 @@ export function createWorkload(
     case 'questions':
       return new Questions(random, checks.ask)
     case 'obvious':
-      return new ObviousPrograms(random, checks.ledger)
+      return new ObviousPrograms(random, checks.ledger, faults.windowBytes)
   }
 }
 

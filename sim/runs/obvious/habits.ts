@@ -46,12 +46,13 @@ export interface Habits {
 
 /**
  * @param isBusy whether the run is meant to have readers that fall behind and wait for each other.
+ * @param bytesMax of a message.
  */
-export function drawHabits(random: Random, isBusy: boolean): Habits {
+export function drawHabits(random: Random, isBusy: boolean, bytesMax: number): Habits {
   const drawBurst = (_: unknown, index: number): Burst => ({
     pauseMs: index === 0 ? 0 : random.below(4_000),
     count: random.chance(isBusy ? 0.3 : 0.7) ? 1 : random.between(2, 60),
-    bytes: random.chance(0.9) ? random.below(100) : random.below(5_000),
+    bytes: random.chance(0.9) ? random.below(100) : Math.min(bytesMax, random.below(5_000)),
   })
 
   const relay = random.chance(isBusy ? 0.8 : 0.2)

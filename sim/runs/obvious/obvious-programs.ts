@@ -22,13 +22,16 @@ export class ObviousPrograms implements Workload {
   readonly #random: Random
   /** Whether the readers of this run often fall behind. */
   readonly #isBusy: boolean
+  readonly #bytesMax: number
   readonly #ledger: () => ProgramLedger
   readonly #programs = new WeakMap<Lyre, ObviousProgram>()
   #runNodes: RunNodes | undefined
   /** Undefined during a calm. */
   #cancelStart: (() => void) | undefined
 
-  constructor(random: Random, ledger: () => ProgramLedger) {
+  /** @param windowBytes of the links. Larger messages could still be on their way after a calm. */
+  constructor(random: Random, ledger: () => ProgramLedger, windowBytes: number) {
+    this.#bytesMax = windowBytes
     this.#random = random
     this.#isBusy = random.chance(0.4)
     this.#ledger = ledger
@@ -46,7 +49,8 @@ export class ObviousPrograms implements Workload {
     // The first node of each slot is replaced before it starts.
     if (this.#runNodes === undefined) return
 
-    const program = new ObviousProgram(lyre, drawHabits(this.#random, this.#isBusy), {
+    const habits = drawHabits(this.#random, this.#isBusy, this.#bytesMax)
+    const program = new ObviousProgram(lyre, habits, {
       simulation: this.#runNodes.simulation,
       ledger: this.#ledger(),
       isActing: () => this.#cancelStart !== undefined,
