@@ -449,7 +449,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'counts no message as lost',
     breaks: ['I19', 'I5'],
-    workload: 'flood',
+    faults: 'crash',
     make: () =>
       wrap(Lyre.prototype, 'diagnostics', (original) => {
         const told = original() as { messages: { lost: number; confirmed: number } }

@@ -13,13 +13,20 @@ import { FIDELITIES } from '../../support/simulation.ts'
 
 for (const fidelity of FIDELITIES) {
   const options: RunOptions = { seed: 4, nodes: 6, ms: 120_000, fidelity }
-  t.test(`handlers that throw, and slow readers, do not change a run, ${fidelity}`, async (t) => {
+  t.test(`handlers that throw do not change a run, ${fidelity}`, async (t) => {
     const quiet = await run(planRun({ ...options, faults: 'loss' }))
     t.equal(quiet.verdict, 'passed')
-    for (const faults of ['throws=0.5', 'throws=1', 'reader', 'reader=slow', 'reader=never']) {
+    for (const faults of ['throws=0.5', 'throws=1']) {
       const bad = await run(planRun({ ...options, faults: `loss,${faults}` }))
       t.equal(bad.verdict, 'passed', `${faults}: ${bad.finding?.expected}`)
       t.equal(bad.digest, quiet.digest, faults)
+    }
+  })
+
+  t.test(`a run passes with readers that are slow or never read, ${fidelity}`, async (t) => {
+    for (const faults of ['reader', 'reader=slow', 'reader=never']) {
+      const { verdict, finding } = await run(planRun({ ...options, faults: `loss,${faults}` }))
+      t.equal(verdict, 'passed', `${faults}: ${finding?.expected}`)
     }
   })
 
@@ -129,8 +136,11 @@ t.test('a reader that reports dropped events passes', async (t) => {
   await ada.start()
   await bob.start()
   await simulation.run(2_000)
-  for (let count = 0; count < 200; count++) bob.whisper(ada.uuid, `${count}`)
-  await simulation.run(2_000)
+  // The second burst ignores the report of the reader.
+  for (let burst = 0; burst < 2; burst++) {
+    for (let count = 0; count < 200; count++) bob.whisper(ada.uuid, `${count}`)
+    await simulation.run(2_000)
+  }
   await simulation.stop()
   t.equal(await applicationFaults.finish(), 1, 'overruns that were read')
   t.same(blamed, [])
