@@ -33,10 +33,16 @@ export class SlowPrograms {
     return this.#state.slowReceivers.behind.size > 0
   }
 
-  /** A message of this peer has arrived while the program is behind. */
-  reportBehind(sender: Uuid, now: number): void {
-    const peer = this.#state.peers.get(sender)
-    if (peer?.present) this.#input(now, () => reportBehind(this.#state, peer))
+  /**
+   * A message of this peer has arrived while the program is behind (links.md 8.1).
+   * @returns whether the peer gets a report now.
+   */
+  reportBehind(sender: Uuid, now: number): boolean {
+    const { peers, slowReceivers } = this.#state
+    const peer = peers.get(sender)
+    if (!peer?.present || !peer.resumable || slowReceivers.told.has(peer)) return false
+    this.#input(now, () => reportBehind(this.#state, peer))
+    return true
   }
 
   reportCaughtUp(now: number): void {

@@ -18,11 +18,9 @@ const EXCUSED_BYTES_MAX = 67_108_864
 
 // Our program as a receiver.
 
-/** A message of this peer has arrived while our program is behind (links.md 8.1). */
+/** Tells a Lyre peer that our program is behind (links.md 8.1). */
 export function reportBehind(state: PeerMachineState, sender: PeerRecord): void {
   const { told, awaited } = state.slowReceivers
-  if (!sender.resumable || told.has(sender)) return
-
   sendReport(state, sender, awaited)
   // Without a connection, the report leaves later, and the answer to the next PING has to do.
   const pingNumber = sender.mailbox.pingCount + 1

@@ -41,8 +41,10 @@ export class Backlogs implements BacklogWatcher {
       if (!isLong || this.#stuck.has(backlog)) return
       this.#hold(backlog)
     }
-    this.#node.slowPrograms().reportBehind(sender, this.#node.commandTime())
-    this.#node.write()
+    const node = this.#node
+    // A write can cause events, which must not overtake this message on its way to the listeners.
+    if (node.slowPrograms().reportBehind(sender, node.commandTime()))
+      node.clock.defer(() => node.write())
   }
 
   handleProgress(backlog: Backlog): void {

@@ -117,12 +117,15 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
 
   #settle(): void {
     while (this.#waiting.length > 0) {
+      const isQueued = this.length > 0
       const event = this.#shift()
       if (event === undefined && !this.#done) return
       const resolve = this.#waiting.shift()
       resolve?.(
         event === undefined ? { done: true, value: undefined } : { done: false, value: event },
       )
+      // This comes last, because it can cause further events.
+      if (isQueued) this.backlog?.handleTaken(this.length, this.#bytes)
     }
   }
 
@@ -183,7 +186,6 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
       this.#memories.splice(0, this.#eventIndex)
       this.#eventIndex = 0
     }
-    this.backlog?.handleTaken(this.length, this.#bytes)
     return first
   }
 
