@@ -788,7 +788,8 @@ export class Harmony {
       const pauseAt = confirmations.pauseAt(peer)
       if (pauseAt > at) nextAt = Math.min(nextAt, pauseAt)
     }
-    return clock.toCaller(nextAt)
+    // After a block, the machine's own clock has not caught up yet, so only a distance is valid.
+    return now + Math.ceil(nextAt - at)
   }
 
   /**

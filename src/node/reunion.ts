@@ -5,6 +5,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { listFirst } from '../../protocol/base/short-lists.ts'
+import { STOPPING_GROUP } from '../../protocol/channels/channels.ts'
 import { sizeOf } from '../../protocol/peers/delivery/mailbox-limiter.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { type Frames, isObserver } from '../../protocol/zre/zre.ts'
@@ -58,10 +59,11 @@ export class Reunion {
     frames: Frames,
     send: (frames: Frames) => void,
   ): number {
+    const { harmony } = this.#node
     const isRecipient = (peer: Peer): boolean =>
-      group === undefined ? peer.uuid === uuid : peer.groups.includes(group) && !isObserver(peer)
-    const present = this.#node.harmony.peers()
-    const known = [...(this.peers ?? []), ...present].filter(isRecipient)
+      !harmony.hasJoined(peer.uuid, STOPPING_GROUP) &&
+      (group === undefined ? peer.uuid === uuid : peer.groups.includes(group) && !isObserver(peer))
+    const known = [...(this.peers ?? []), ...harmony.peers()].filter(isRecipient)
     const recipients = [...new Map(known.map((peer) => [peer.uuid, peer])).values()]
 
     const copy = frames.map((frame) => Uint8Array.from(frame))

@@ -151,4 +151,29 @@ const BARE_SEEDS: readonly KeptSeed[] = [
 
 export const SEEDS: readonly KeptSeed[] = [
   ...BARE_SEEDS.map((seed) => ({ ...seed, bareNodes: true as const })),
+  {
+    seed: 1_610,
+    workload: 'obvious',
+    nodes: 6,
+    ms: 120_000,
+    found: 'node: two nodes of a circle that had each let a wait pass stood still for ever',
+  },
+  {
+    seed: 359_892_366_414,
+    workload: 'obvious',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    found: 'node: after a block, no warning named a peer that had begun to stop',
+  },
+  {
+    seed: 359_892_366_596,
+    workload: 'obvious',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    found: 'node: after a block, the timer of drained() fired again and again',
+  },
 ]
