@@ -2,6 +2,9 @@
 
 import type { Lyre, Random, Simulation } from '../../sim/index.ts'
 
+/** A stop waits for peers that are paused. */
+const STOP = { timeoutMs: 120_000 }
+
 /**
  * One fault for some seconds.
  * @param revive is called with the successor of a node that crashed, before it starts.
@@ -30,7 +33,7 @@ export async function disturb(
   } else if (fault === 'reset') {
     simulation.reset(node, nodes[(index + 1) % nodes.length] as Lyre)
   } else if (fault === 'restart') {
-    await Promise.all([node.stop(), simulation.run(2_000)])
+    await simulation.runUntil(Promise.all([node.stop(), simulation.sleep(2_000)]), STOP)
     await node.start()
   } else {
     simulation.crash(node, { by: random.pick(['power', 'kill']) })
