@@ -38,5 +38,7 @@ for (const { name, baseline } of DOORS.filter(({ name }) => options.case.test(na
     side === BASELINE ? ['times the baseline', lyre / us] : [`faster than ${side}`, us / lyre],
   )
   rows[name] = { ...rounded({ ...medians, ...Object.fromEntries(ratios) }), 'which is': baseline }
+  // All cases together take a quarter of an hour.
+  console.error(`${name}: ${JSON.stringify(rows[name])}`)
 }
 console.table(rows)
