@@ -71,7 +71,7 @@ function buildPage() {
     '/index.html': readFileSync('web/page/index.html', 'utf8'),
     '/lyre.js': bundle({ entryPoints: ['web/client/index.ts'], format: 'esm' }),
     '/lyre/worker.js': bundle({ entryPoints: ['web/client/worker.ts'] }),
-    '/lyre/page.js': bundle({ entryPoints: ['web/page/main.tsx'], format: 'esm' }),
+    '/lyre/page.js': bundle({ entryPoints: ['web/page/main.tsx'], format: 'esm', charset: 'utf8' }),
     '/lyre/plot.js': bundle({ entryPoints: ['web/page/values/chart.ts'], format: 'esm' }),
     '/lyre/graph.js': bundle({ entryPoints: ['web/page/graph/graph.ts'], format: 'esm' }),
     '/lyre/log.js': bundle({ entryPoints: ['web/page/log/log-view.tsx'], format: 'esm' }),
