@@ -27,7 +27,8 @@ function simulate(t, seed = 1) {
     },
     schedule: simulation.schedule.bind(simulation),
     runUntil: simulation.runUntil.bind(simulation),
-    createLyre: (options) => simulation.createLyre(options, { machine }),
+    // Without a listener, the node of a pipe prints its warnings on the stderr of this process.
+    createLyre: (options) => simulation.createLyre(options, { machine }).on('warning', () => {}),
   })
 
   /** Runs `lyre feed` on a machine, with its name and its state folder. */
@@ -36,7 +37,6 @@ function simulate(t, seed = 1) {
 
   async function open(name, options = {}, values = []) {
     const node = on(name).createLyre({ name, state: '/state' })
-    node.on('warning', () => {})
     await node.start()
     const opened = await simulation.runUntil(openFeed(node, 'farm', options))
     for (const value of values) await simulation.runUntil(opened.append(value))
