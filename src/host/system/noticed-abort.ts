@@ -56,9 +56,14 @@ function abortAndWatchRejections(
   for (const promise of settled) promise.catch((error) => error === reason && onRejected())
 }
 
-/** fetch() removes its listener only when the finished request is collected as garbage. */
+/**
+ * Whether a listener belongs to the fetch() of Node.js, which removes it only when the finished
+ * request is collected as garbage. A copy of undici from npm may hide reads, so it does not count.
+ */
 function isOfFetch(listener: unknown): boolean {
-  return String(listener).includes('requestFinalizer')
+  const { signal } = new AbortController()
+  new Request('data:,', { signal })
+  return getEventListeners(signal, 'abort').some((own) => String(own) === String(listener))
 }
 
 /** The results of AbortSignal.any() follow their source without a listener. */

@@ -14,10 +14,19 @@ const hang = (signal) =>
 /** Its whole response arrives at once. */
 function post(signal) {
   const dispatch = (_, handler) => {
-    handler.onConnect(ignore)
-    handler.onHeaders(200, [], ignore, 'OK')
-    handler.onData(Buffer.from('sent'))
-    handler.onComplete([])
+    // The fetch() of Node.js 26 has only the newer methods of a handler.
+    if (handler.onConnect === undefined) {
+      const controller = { abort: ignore, pause: ignore, resume: ignore, rawHeaders: [] }
+      handler.onRequestStart(controller)
+      handler.onResponseStart(controller, 200, {}, 'OK')
+      handler.onResponseData(controller, Buffer.from('sent'))
+      handler.onResponseEnd(controller, {})
+    } else {
+      handler.onConnect(ignore)
+      handler.onHeaders(200, [], ignore, 'OK')
+      handler.onData(Buffer.from('sent'))
+      handler.onComplete([])
+    }
   }
   const request = { method: 'POST', body: 'mail', signal, dispatcher: { dispatch } }
   return fetch('http://127.0.0.1/', request)
@@ -68,6 +77,11 @@ const NOTICED = {
     later.then(() => signal.throwIfAborted()).catch(ignore),
   'has a listener': (signal, later) => {
     signal.addEventListener('abort', ignore)
+    return later
+  },
+  'uses a copy of undici, whose late reads may be hidden': (signal, later) => {
+    const requestFinalizer = new FinalizationRegistry(ignore)
+    signal.addEventListener('abort', () => requestFinalizer.unregister(signal))
     return later
   },
   'has set onabort': (signal, later) => {
