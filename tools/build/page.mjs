@@ -60,6 +60,8 @@ function buildPage() {
       write: false,
       metafile: true,
       target: BROWSERS,
+      // A browser always reads a module as UTF-8, so its characters need no escapes.
+      charset: options.format === 'esm' ? 'utf8' : 'ascii',
       ...options,
     })
     const [{ inputs }] = Object.values(metafile.outputs)
@@ -71,7 +73,7 @@ function buildPage() {
     '/index.html': readFileSync('web/page/index.html', 'utf8'),
     '/lyre.js': bundle({ entryPoints: ['web/client/index.ts'], format: 'esm' }),
     '/lyre/worker.js': bundle({ entryPoints: ['web/client/worker.ts'] }),
-    '/lyre/page.js': bundle({ entryPoints: ['web/page/main.tsx'], format: 'esm', charset: 'utf8' }),
+    '/lyre/page.js': bundle({ entryPoints: ['web/page/main.tsx'], format: 'esm' }),
     '/lyre/plot.js': bundle({ entryPoints: ['web/page/values/chart.ts'], format: 'esm' }),
     '/lyre/graph.js': bundle({ entryPoints: ['web/page/graph/graph.ts'], format: 'esm' }),
     '/lyre/log.js': bundle({ entryPoints: ['web/page/log/log-view.tsx'], format: 'esm' }),
