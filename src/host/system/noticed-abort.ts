@@ -61,6 +61,8 @@ function abortAndWatchRejections(
  * request is collected as garbage. A copy of undici from npm may hide reads, so it does not count.
  */
 function isOfFetch(listener: unknown): boolean {
+  // A program that never fetches must not load fetch(), which it may have turned off.
+  if (!String(listener).includes('requestFinalizer')) return false
   const { signal } = new AbortController()
   new Request('data:,', { signal })
   return getEventListeners(signal, 'abort').some((own) => String(own) === String(listener))

@@ -117,3 +117,8 @@ for (const [what, use] of Object.entries(UNNOTICED)) {
 for (const [what, use] of Object.entries(NOTICED)) {
   t.test(`code that ${what} has noticed an abort`, async (t) => t.equal(await isNoticed(use), true))
 }
+
+t.test('a program that has turned fetch() off can still be aborted', async (t) => {
+  t.intercept(globalThis, 'Request', { value: undefined })
+  t.ok(await isNoticed(NOTICED['has a listener']))
+})
