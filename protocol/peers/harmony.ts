@@ -350,7 +350,7 @@ export class Harmony {
 
   /**
    * Data arrived over a connection, perhaps only a part of a message. It is a sign of life.
-   * @param isUnfinished whether the data continues something that began in an earlier read.
+   * @param isUnfinished whether the data continues something longer than a PING.
    */
   handleActivity(connection: ConnectionId, now: number, isUnfinished = false): void {
     const state = this.#begin(now)

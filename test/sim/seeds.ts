@@ -176,4 +176,14 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'node: after a block, the timer of drained() fired again and again',
   },
+  {
+    seed: 359_892_366_422,
+    workload: 'roam',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    wifi: { standard: 'n', basicRateMbps: 24, broadcastLoss: 0.1 },
+    found: 'node: PINGs in parts kept it from learning that a peer spoke over its connection',
+  },
 ]

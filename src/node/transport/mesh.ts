@@ -66,7 +66,7 @@ export interface MeshHandlers {
   /**
    * Bytes arrived. The calls for the messages in them follow with the same `now`, and then
    * batchRead().
-   * @param isUnfinished whether the bytes continue something that began in an earlier read.
+   * @param isUnfinished whether the bytes continue something longer than a PING.
    */
   activity(id: ConnectionId, now: number, isUnfinished: boolean): void
   message(id: ConnectionId, message: ZreMessage, now: number): void
@@ -88,6 +88,8 @@ export interface MeshHandlers {
  * be unread.
  */
 export const LATE_MS = 1_000
+/** No PING of ZMTP is longer, even if it is sealed. */
+const PING_BYTES_MAX = 64
 /** A held connection is read until this many bytes are buffered, so that we notice if it closes. */
 const HELD_BYTES_MAX = 16_384
 /**
@@ -404,7 +406,9 @@ export class Mesh {
       },
       hear: (connection) => {
         const now = this.#host.clock.now()
-        this.#handlers.activity(connection.id, now, connection.unreadSince !== undefined)
+        const isUnfinished =
+          connection.unreadSince !== undefined && connection.unreadBytes > PING_BYTES_MAX
+        this.#handlers.activity(connection.id, now, isUnfinished)
         return now
       },
       read: (connection, bytes, now) => {

@@ -51,6 +51,8 @@ class Tested {
   readonly traffic = createTraffic()
   writtenCount = 0
   heardCount = 0
+  /** How many reads have continued a long message. */
+  partCount = 0
   /** What this node knows of the contact with a node that dials it. */
   session: KnownSession | undefined
   /** Called for each message, as harmony.ts would be. */
@@ -74,7 +76,9 @@ class Tested {
           this.changes.push(change)
           this.told.push(`${connection} ${plain(change)}`)
         },
-        activity: () => {},
+        activity: (_connection, _now, isUnfinished) => {
+          if (isUnfinished) this.partCount++
+        },
         message: (connection, message) => {
           this.told.push(`${connection} ${message.type} ${message.sequence}`)
           this.act(connection, message)
@@ -727,6 +731,19 @@ t.test('fast messages are delivered in one turn', async (t) => {
   for (let count = 0; count < 1_000; count++) bob.send(1)
   while (whispersOf(alice).length === 0) runTurns(1)
   t.equal(whispersOf(alice).length, 1_000)
+})
+
+t.test('the parts of a PING are no parts of a long message (harmony.md 4.4)', async (t) => {
+  const { world, alice, bob } = await pair()
+  world.pieceBytes = () => 1
+  bob.mesh.requestZmtpPing(1)
+  await world.settle()
+  t.match(bob.changes.at(-1), { type: 'pong' })
+  t.equal(alice.partCount, 0)
+
+  bob.send(1, [new Uint8Array(1_000)])
+  await world.settle()
+  t.ok(alice.partCount > 900, `${alice.partCount} parts`)
 })
 
 t.test('a PING is answered before the slow messages behind it are handled', async (t) => {
