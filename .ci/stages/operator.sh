@@ -3,4 +3,4 @@
 # Then changes to the methods of a service, and new SD cards.
 
 mapfile -t chosen < <(slow_tests operator)
-tests no-skips 1600 env "LYRE_SEEDS=${fresh_seeds%..*}" "${tap[@]}" --timeout=1500 "${chosen[@]}"
+tests no-skips 3000 env "LYRE_SEEDS=${fresh_seeds%..*}" "${tap[@]}" --timeout=1500 "${chosen[@]}"
