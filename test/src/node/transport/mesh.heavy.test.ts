@@ -15,9 +15,12 @@ import { AHEAD_BYTES_MAX, MemoryBudget } from '../../../../protocol/zmtp/memory-
 import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../../../protocol/zmtp/zmtp.ts'
 import type { ZreCommand, ZreMessage } from '../../../../protocol/zre/zre.ts'
 import type { Host, Stream } from '../../../../src/host/host.ts'
+import { Membership } from '../../../../src/node/security/membership.ts'
+import { drawNetworkKey } from '../../../../src/node/security/network-key.ts'
 import type { MeshOptions } from '../../../../src/node/transport/mesh.ts'
 import { Mesh } from '../../../../src/node/transport/mesh.ts'
 import { createTraffic } from '../../../../src/node/transport/traffic-counters.ts'
+import { testCiphers } from '../../../support/ciphers.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { digest, pattern } from '../../../support/octets.ts'
 import { OPEN } from '../../../support/open.ts'
@@ -733,18 +736,26 @@ t.test('fast messages are delivered in one turn', async (t) => {
   t.equal(whispersOf(alice).length, 1_000)
 })
 
-t.test('the parts of a PING are no parts of a long message (harmony.md 4.4)', async (t) => {
-  const { world, alice, bob } = await pair()
-  world.pieceBytes = () => 1
-  bob.mesh.requestZmtpPing(1)
-  await world.settle()
-  t.match(bob.changes.at(-1), { type: 'pong' })
-  t.equal(alice.partCount, 0)
+for (const [network, key] of [
+  ['open', undefined],
+  ['sealed', drawNetworkKey(testCiphers)],
+] as const) {
+  t.test(`${network} PINGs in parts are no long messages (harmony.md 4.4)`, async (t) => {
+    const world = new World()
+    const membership = new Membership(world.host(), key)
+    await membership.prepare()
+    const { alice, bob } = await pair({ membership }, world)
+    world.pieceBytes = () => 1
+    bob.mesh.requestZmtpPing(1)
+    await world.settle()
+    t.match(bob.changes.at(-1), { type: 'pong' })
+    t.equal(alice.partCount, 0)
 
-  bob.send(1, [new Uint8Array(1_000)])
-  await world.settle()
-  t.ok(alice.partCount > 900, `${alice.partCount} parts`)
-})
+    bob.send(1, [new Uint8Array(1_000)])
+    await world.settle()
+    t.ok(alice.partCount > 900, `${alice.partCount} parts`)
+  })
+}
 
 t.test('a PING is answered before the slow messages behind it are handled', async (t) => {
   const { world, alice, bob } = await pair()
