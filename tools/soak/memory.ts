@@ -11,9 +11,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createNetworkKey } from 'lyre'
 import { PipeDriver, playTab } from './drivers.ts'
+import type { MemoryUse } from './probe.ts'
 
 const ROUNDS = 10
-/** Compiled code and caches grow in the first rounds. */
+/** Caches grow in the first rounds. */
 const WARM_ROUNDS = 3
 /** From the warm round to the last. With a million messages, it is 3 bytes for each. */
 const GROWTH_BYTES_MAX = 2 * 2 ** 20
@@ -30,7 +31,7 @@ export interface MemoryOptions {
   readonly beaconPort: number
 }
 
-type Uses = Readonly<Record<string, NodeJS.MemoryUsage>>
+type Uses = Readonly<Record<string, MemoryUse>>
 
 /**
  * @returns the faults.
@@ -97,7 +98,7 @@ async function play(
     const failedCount = counts.reduce((sum, each) => sum + each)
     if (failedCount !== roundCount) faults.push(`${failedCount} of ${roundCount} calls failed`)
 
-    const uses: Record<string, NodeJS.MemoryUsage> = {}
+    const uses: Record<string, MemoryUse> = {}
     for (const [name, child] of Object.entries(children)) uses[name] = await ask(child, 'measure')
     rounds.push(uses)
     report(uses, round)
@@ -118,8 +119,9 @@ async function ask<Answer>(child: ChildProcess, question: string | number): Prom
 
 /** It compares the lowest of two rounds, because a tab may still be leaving at the end of one. */
 function growthOf(name: string, rounds: readonly Uses[]): string[] {
+  const dataBytes = (use: MemoryUse): number => use.heapUsed + use.arrayBuffers - use.codeBytes
   const lowest = (some: readonly Uses[]): number =>
-    Math.min(...some.map((uses) => uses[name]!.heapUsed + uses[name]!.arrayBuffers))
+    Math.min(...some.map((uses) => dataBytes(uses[name]!)))
   const bytes = lowest(rounds.slice(-2)) - lowest(rounds.slice(WARM_ROUNDS - 1, WARM_ROUNDS + 1))
   return bytes > GROWTH_BYTES_MAX ? [`the memory of the ${name} grew by ${bytes} bytes`] : []
 }
