@@ -79,7 +79,7 @@ t.test('the chime hears the bell', async (t) => {
 
   bell.end()
   t.equal(await bell.exited, 0)
-  t.equal(bell.errors + chime.errorsBesidesWaiting, '')
+  t.equal(bell.errors + chime.errors, '')
 })
 
 t.test('the switch gets the reply of the lamp', async (t) => {
@@ -88,7 +88,7 @@ t.test('the switch gets the reply of the lamp', async (t) => {
   const caller = start(t, 'switch', 'on')
   await Promise.all([prints(caller, 'the lamp is on'), prints(lamp, 'the lamp is on')])
   t.equal(await caller.exited, 0)
-  t.equal(caller.errorsBesidesWaiting + lamp.errorsBesidesWaiting, '')
+  t.equal(caller.errors + lamp.errors, '')
 
   const call = ['call', 'lamp.set', 'false', '--interface', '127.0.0.1', '--port', port]
   t.equal(await startCommand(t, call).exited, 0)

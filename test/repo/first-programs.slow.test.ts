@@ -67,7 +67,7 @@ t.test('two nodes of the README see each other enter, shout and whisper', async 
   for (const node of [ada, bob]) {
     node.kill('SIGINT')
     t.equal(await node.exited, 'SIGINT')
-    t.equal(node.errorsBesidesWaiting, '')
+    t.equal(node.errors, '')
   }
 })
 

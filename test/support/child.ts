@@ -33,11 +33,6 @@ export class Child {
     this.exited = once(process, 'close').then(([code, signal]) => code ?? signal)
   }
 
-  /** Its errors, without the warning that it rightly prints if its first peer is slow to start. */
-  get errorsBesidesWaiting(): string {
-    return this.errors.replace(/^\S+: no peers for 10 s\n/, '')
-  }
-
   send(command: Line): void {
     this.type(JSON.stringify(command))
   }
