@@ -85,7 +85,8 @@ function timeExport(...words: Parameters<typeof runExport>): number {
   return runExport(...words).ms
 }
 
-const year = writeArchive('2026-01-01', '2027-01-01')
+// The writer is offline, so only its later entries prove that an export of the year is complete.
+const year = writeArchive('2026-01-01', '2027-01-02')
 const month = writeArchive('2026-06-01', '2026-07-01')
 const week = writeArchive('2026-06-10', '2026-06-17')
 // The first start writes the index, as a running logger does file by file.
