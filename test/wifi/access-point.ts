@@ -35,13 +35,19 @@ export class AccessPoint {
     await this.#joinedBy('pi-1')
   }
 
-  /** Makes a station roam here. That works only after a scan has found this access point. */
+  /**
+   * Makes a station roam here. That works only after a scan has found this access point. If the
+   * handshake takes too long, the station returns to the former one, and is asked again.
+   */
   async attract(station: string, former: AccessPoint): Promise<void> {
     await this.reported(/AP-ENABLED/)
     const roam = `radios wpa ${station} roam ${RADIOS[this.#name].bssid} | grep -q OK`
-    const attempt = `${roam} || { ${this.#scanCommand(station)}; false; }`
-    await eventually(`${station} roams`, async () => (await root.run(attempt)).code === 0, WAIT_MS)
-    await this.#joinedBy(station)
+    const hasRoamed = async () => {
+      const status = await statusOf(station)
+      if (former.#isJoined(status)) await root.run(`${roam} || ${this.#scanCommand(station)}`)
+      return this.#isJoined(status)
+    }
+    await eventually(`${station} roams to ${this.#name}`, hasRoamed, WAIT_MS)
     await root.output(`radios forget ${former.#name} ${macOf(station)}`)
   }
 
@@ -52,9 +58,13 @@ export class AccessPoint {
   }
 
   #joinedBy(station: string): Promise<void> {
-    const joined = new RegExp(`bssid=${RADIOS[this.#name].bssid}.*=COMPLETED.*ip_address=`, 's')
-    const isHere = async () => joined.test(await statusOf(station))
+    const isHere = async () => this.#isJoined(await statusOf(station))
     return eventually(`${station} is at ${this.#name}`, isHere, WAIT_MS)
+  }
+
+  #isJoined(status: string): boolean {
+    const { bssid } = RADIOS[this.#name]
+    return new RegExp(`bssid=${bssid}.*=COMPLETED.*ip_address=`, 's').test(status)
   }
 
   #scanCommand(station: string): string {
