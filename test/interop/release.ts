@@ -10,7 +10,7 @@ const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const BUILDS = join(ROOT, 'dist-releases')
 
 /** Users upgrade from this release, so each change is tested beside it. */
-export const NEWEST_RELEASE = 'e0f5454b'
+export const NEWEST_RELEASE = '93f2f650'
 
 /** @returns the folder of the built checkout. */
 export function buildRelease(commit: string): string {
