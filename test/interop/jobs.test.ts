@@ -1,19 +1,19 @@
-/** Queues beside those of the last release, in one process on loopback. */
+/** Queues beside those of earlier releases, in one process on loopback. */
 
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { createLyre } from '../../src/index.ts'
 import * as jobs from '../../src/libraries/jobs/index.ts'
 import { freePort } from '../support/nodes.ts'
-import { buildRelease, NEWEST_RELEASE } from './release.ts'
+import { loadRelease, NEWEST_RELEASE, OLDEST_RELEASE } from './release.ts'
 
-const load = createRequire(`${buildRelease(NEWEST_RELEASE)}/`)
-// tsx would resolve the name of the package to the current sources.
-const loadEntry = (entry: string) => load(load('./package.json').exports[entry].default)
 const current = { createLyre, ...jobs }
-const former: typeof current = { ...loadEntry('.'), ...loadEntry('./jobs') }
-const VERSIONS = { current, former }
+const ENTRIES = ['.', './jobs']
+const VERSIONS = {
+  current,
+  former: loadRelease<typeof current>(NEWEST_RELEASE, ENTRIES),
+  oldest: loadRelease<typeof current>(OLDEST_RELEASE, ENTRIES),
+}
 const prints = jobs.defineQueue<string, string>('prints')
 
 /** @returns a function that starts a node. Those with the same name share a state folder. */
@@ -31,14 +31,16 @@ async function openOffice(t: Test) {
 for (const [own, other] of [
   ['former', 'current'],
   ['current', 'former'],
+  ['oldest', 'current'],
+  ['current', 'oldest'],
 ] as const) {
   for (const attemptsMax of [1, 3]) {
-    t.test(`a ${own} host with attemptsMax ${attemptsMax} serves ${other} nodes`, async (t) => {
+    t.test(`the ${own} host with attemptsMax ${attemptsMax} serves ${other} nodes`, async (t) => {
       const start = await openOffice(t)
       const host = await start(own, 'host')
       await host.hostQueue(host.lyre, prints, { attemptsMax })
       const { lyre, work, queue } = await start(other, 'printer')
-      let hasPaper = other === 'former'
+      let hasPaper = other === 'oldest'
       const printed: string[] = []
       await work(lyre, prints, (page, { giveBack }) => {
         if (hasPaper) return `sheet ${printed.push(page)}`
@@ -69,7 +71,7 @@ t.test('after a rollback, a result in a file is an error until the next upgrade'
   await run('current', async (queue) => {
     for (const id of ['large', 'small']) await queue.result(await queue.add(id, { id }))
   })
-  await run('former', async (queue) => {
+  await run('oldest', async (queue) => {
     await t.rejects(queue.result('large'), { code: 'archived' })
     await t.rejects(queue.retry('large'), { code: 'state' })
     t.equal(await queue.result('small'), 'sheet')

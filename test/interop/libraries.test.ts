@@ -1,7 +1,6 @@
-/** The libraries beside those of the last release, in one process on loopback. */
+/** The libraries beside those of earlier releases, in one process on loopback. */
 
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -12,23 +11,22 @@ import { vote, whileLeader } from '../../src/libraries/leaders/index.ts'
 import { defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { eventually } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
-import { buildRelease, NEWEST_RELEASE } from './release.ts'
+import { loadRelease, NEWEST_RELEASE, OLDEST_RELEASE } from './release.ts'
 
 const current = {
   ...{ createLyre, defineService, serve, use },
   ...{ offers, publish, updates, openFeed, vote, whileLeader },
 }
-const ENTRIES = ['lyre', 'lyre/services', 'lyre/files', 'lyre/feeds', 'lyre/leaders']
-const VERSIONS = { former: loadRelease(NEWEST_RELEASE), current }
+const ENTRIES = ['.', './services', './files', './feeds', './leaders']
+const VERSIONS = {
+  current,
+  former: loadRelease<typeof current>(NEWEST_RELEASE, ENTRIES),
+  oldest: loadRelease<typeof current>(OLDEST_RELEASE, ENTRIES),
+}
 type Version = keyof typeof VERSIONS
 
 interface Box {
   echo(data: unknown): unknown
-}
-
-function loadRelease(commit: string): typeof current {
-  const load = createRequire(`${buildRelease(commit)}/`)
-  return Object.assign({}, ...ENTRIES.map((entry) => load(entry)))
 }
 
 /** Starts a node of each version, with its functions and a state folder. */
@@ -57,6 +55,8 @@ async function startBoth(t: Test, first: Version, second: Version, networkKey?: 
 for (const [first, second] of [
   ['former', 'current'],
   ['current', 'former'],
+  ['oldest', 'current'],
+  ['current', 'oldest'],
 ] as const) {
   t.test(`the ${second} node sees the ${first} one join, talk and leave`, async (t) => {
     const { one, other } = await startBoth(t, first, second)

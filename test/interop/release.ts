@@ -2,6 +2,7 @@
 
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -11,6 +12,16 @@ const BUILDS = join(ROOT, 'dist-releases')
 
 /** Users upgrade from this release, so each change is tested beside it. */
 export const NEWEST_RELEASE = '93f2f650'
+/** 0.12.0, the oldest release whose nodes share a network with this version. */
+export const OLDEST_RELEASE = 'e0f5454b'
+
+/** @returns the exports of some entries of a release, such as `.` and `./jobs`, in one object. */
+export function loadRelease<Exports>(commit: string, entries: readonly string[]): Exports {
+  const load = createRequire(`${buildRelease(commit)}/`)
+  // tsx would resolve the name of the package to the current sources.
+  const { exports } = load('./package.json')
+  return Object.assign({}, ...entries.map((entry) => load(exports[entry].default)))
+}
 
 /** @returns the folder of the built checkout. */
 export function buildRelease(commit: string): string {
