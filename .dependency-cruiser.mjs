@@ -9,7 +9,7 @@ const ORDER = {
   'protocol/':
     'base < zre < zmtp, channels, chat, descriptions, feeds, files, leaders, links, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < jobs, maps < index.ts',
   'protocol/peers/':
-    'peer < effects.ts, elections.ts, members.ts, pending-connections.ts < delivery, liveness < dialling < groups.ts, options.ts < peer-machine-state.ts < rules < last-deliveries.ts, slow-programs.ts, sync < harmony.ts',
+    'peer < effects.ts, elections.ts, members.ts, pending-connections.ts < delivery, liveness < dialling < groups.ts, options.ts < peer-machine-state.ts < sending < rules < last-deliveries.ts, sync < harmony.ts',
   'src/':
     'errors.ts + base + host < node < libraries < crash-after-stop.ts, saved-key-file.ts < create.ts < index.ts < formats, json-lines, project, visitors < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',

@@ -35,15 +35,6 @@ import {
 import type { MessageCounts, Withdrawal } from './peer/queued-message.ts'
 import { PeerMachineState } from './peer-machine-state.ts'
 import {
-  isConfirming,
-  mustProgramWait,
-  mustWait,
-  mustWaitForAnyMember,
-  mustWaitForAnyPeer,
-  mustWaitForGroup,
-  noteInFlight,
-} from './rules/backpressure.ts'
-import {
   accept,
   enter,
   handleInbound,
@@ -64,8 +55,13 @@ import {
 import { advertisedEndpoint } from './rules/hello-exchange.ts'
 import { addToGroup, handleCommand } from './rules/incoming-messages.ts'
 import { handleHeartbeatCommand } from './rules/indirect-heartbeats.ts'
-import { sendAllLatest, sendLatest, shoutLatest, timeLatest } from './rules/keep-latest.ts'
 import { isEntering } from './rules/member-list-responder.ts'
+import { discardMessages, forget } from './rules/peer-cleanup.ts'
+import { handleAnswer, startProbe } from './rules/probe-rules.ts'
+import { pingSuspects } from './rules/quiet-peer-pings.ts'
+import { notesFor } from './rules/session-notes.ts'
+import { SlowPrograms } from './sending/flow.ts'
+import { sendAllLatest, sendLatest, shoutLatest, timeLatest } from './sending/keep-latest.ts'
 import {
   estimateLink,
   requestZreConfirmation,
@@ -75,12 +71,16 @@ import {
   sendZrePing,
   shout,
   whisper,
-} from './rules/outgoing-messages.ts'
-import { discardMessages, forget } from './rules/peer-cleanup.ts'
-import { handleAnswer, startProbe } from './rules/probe-rules.ts'
-import { pingSuspects } from './rules/quiet-peer-pings.ts'
-import { notesFor } from './rules/session-notes.ts'
-import { SlowPrograms } from './slow-programs.ts'
+} from './sending/outgoing-messages.ts'
+import {
+  isConfirming,
+  mustProgramWait,
+  mustWait,
+  mustWaitForAnyMember,
+  mustWaitForAnyPeer,
+  mustWaitForGroup,
+  noteInFlight,
+} from './sending/wait-reason.ts'
 import {
   MemberSync,
   type SyncContacts,

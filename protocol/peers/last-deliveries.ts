@@ -11,8 +11,8 @@ import type { ConnectionId } from './peer/connection-states.ts'
 import type { PeerRecord } from './peer/peer-record.ts'
 import type { TrackedKind } from './peer/tracked-sends.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
-import { sendAllLatest } from './rules/keep-latest.ts'
-import { requestZreConfirmation, sendZrePing } from './rules/outgoing-messages.ts'
+import { sendAllLatest } from './sending/keep-latest.ts'
+import { requestZreConfirmation, sendZrePing } from './sending/outgoing-messages.ts'
 
 /** What a peer may not have received. */
 export interface Owed {

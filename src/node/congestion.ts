@@ -6,7 +6,7 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
-import type { Receivers } from '../../protocol/peers/slow-programs.ts'
+import type { Receivers } from '../../protocol/peers/sending/flow.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import type { Clock } from '../host/host.ts'

@@ -24,6 +24,7 @@ import type { SessionOffer } from '../peer/session-resumption.ts'
 import { canHaveRead } from '../peer/session-resumption.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { type PendingConnection, refusalOf } from '../pending-connections.ts'
+import { sendZmtpPing, write } from '../sending/outgoing-messages.ts'
 import { shareIfCrowded, shareResumed } from './connection-sharing.ts'
 import {
   abortOutbound,
@@ -40,7 +41,6 @@ import {
 import { leave } from './exit-rules.ts'
 import { applyHello, sendHello } from './hello-exchange.ts'
 import { limitGroups } from './incoming-messages.ts'
-import { sendZmtpPing, write } from './outgoing-messages.ts'
 import { closePending, forget } from './peer-cleanup.ts'
 import { expectAnswer, startProbe } from './probe-rules.ts'
 import { isLate, reconnectSilent } from './quiet-peer-pings.ts'

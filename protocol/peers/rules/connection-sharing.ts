@@ -7,10 +7,10 @@ import { isQuiet } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { refusalOf } from '../pending-connections.ts'
+import { sendZrePing, write } from '../sending/outgoing-messages.ts'
 import { abortOutbound } from './dial-rules.ts'
 import { leave } from './exit-rules.ts'
 import { applyHello, sendHello } from './hello-exchange.ts'
-import { sendZrePing, write } from './outgoing-messages.ts'
 
 /**
  * If this node cannot connect to a peer for this long, the peer's own connection is used in both

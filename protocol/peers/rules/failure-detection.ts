@@ -6,7 +6,8 @@ import { classifySilence, graceMs, handshakeMs, sweepIntervalMs } from '../peer/
 import type { PeerRecord, ReportedNode } from '../peer/peer-record.ts'
 import type { Mark } from '../peer/written-messages.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { checkQueue } from './backpressure.ts'
+import { requestZreConfirmation, sendZrePing } from '../sending/outgoing-messages.ts'
+import { checkQueue } from '../sending/wait-reason.ts'
 import { checkGreeted, shareIfOneWay } from './connection-sharing.ts'
 import {
   abortOutbound,
@@ -19,7 +20,6 @@ import {
 } from './dial-rules.ts'
 import { pingIdlePeers } from './idle-pings.ts'
 import { requestHeartbeatLists } from './indirect-heartbeats.ts'
-import { requestZreConfirmation, sendZrePing } from './outgoing-messages.ts'
 import { closePending, forget } from './peer-cleanup.ts'
 import { handleAnswer, startProbe } from './probe-rules.ts'
 import { isLate, planPings, reconnectSilent, renew, renewStalled } from './quiet-peer-pings.ts'

@@ -6,8 +6,8 @@ import type { Hello } from '../../zre/zre.ts'
 import { handshakeMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
+import { sendZmtpPing, write } from '../sending/outgoing-messages.ts'
 import { identifyPeer } from './device-identity.ts'
-import { sendZmtpPing, write } from './outgoing-messages.ts'
 import { expectAnswer } from './probe-rules.ts'
 
 /** Sends our HELLO, always as the first message (harmony.md 2.1). */

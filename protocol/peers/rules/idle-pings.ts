@@ -6,7 +6,7 @@ import { isAccepted } from '../dialling/connection-table.ts'
 import { sweepIntervalMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { sendZmtpPing } from './outgoing-messages.ts'
+import { sendZmtpPing } from '../sending/outgoing-messages.ts'
 
 /**
  * Pings idle peers that have `detectsDeadConnections`: one per call, round-robin, or all remote

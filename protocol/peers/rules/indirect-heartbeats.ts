@@ -9,7 +9,7 @@ import type { ConnectionId } from '../peer/connection-states.ts'
 import { quietMs, sweepIntervalMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { sendZmtpPing } from './outgoing-messages.ts'
+import { sendZmtpPing } from '../sending/outgoing-messages.ts'
 
 /** Two, so that heartbeats continue if one watcher fails. */
 const WATCHER_COUNT = 2

@@ -19,7 +19,7 @@ import {
 } from '../members.ts'
 import type { PeerRecord, Source } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { post } from './outgoing-messages.ts'
+import { post } from '../sending/outgoing-messages.ts'
 
 /** Upper bound for the bytes of a SHOUT other than its content. */
 const HEADER_BYTES_MAX = 64

@@ -4,7 +4,7 @@
 import { ANSWER_TIMEOUT_MS } from '../liveness/probe-table.ts'
 import type { ExitCause, PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { sendZmtpPing, sendZrePing } from './outgoing-messages.ts'
+import { sendZmtpPing, sendZrePing } from '../sending/outgoing-messages.ts'
 import { closePending } from './peer-cleanup.ts'
 
 /**

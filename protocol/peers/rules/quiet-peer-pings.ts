@@ -6,8 +6,8 @@ import type { Renewal } from '../liveness/quiet-peer-queue.ts'
 import { graceMs, isQuiet, quietMs, sweepIntervalMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
+import { sendZmtpPing } from '../sending/outgoing-messages.ts'
 import { isListed } from './indirect-heartbeats.ts'
-import { sendZmtpPing } from './outgoing-messages.ts'
 
 /** If more than FEW_PEERS peers are silent, only this many of them are dialled at a time. */
 const TRIAL_DIALS_MAX = 2

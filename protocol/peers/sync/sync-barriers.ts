@@ -5,7 +5,7 @@
 
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { post } from '../rules/outgoing-messages.ts'
+import { post } from '../sending/outgoing-messages.ts'
 
 /** The answers that one Sync awaits from one peer. */
 interface Barrier {

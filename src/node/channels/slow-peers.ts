@@ -1,5 +1,5 @@
 // Backpressure for libraries: each takes turns with the program and the other libraries on a busy
-// link. protocol/peers/rules/backpressure.ts has the rule.
+// link. protocol/peers/sending/wait-reason.ts has the rule.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { QueuePosition } from '../../../protocol/base/queue-position.ts'

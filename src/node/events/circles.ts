@@ -5,7 +5,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { Receivers, SlowPrograms } from '../../../protocol/peers/slow-programs.ts'
+import type { Receivers, SlowPrograms } from '../../../protocol/peers/sending/flow.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import { type Backlog, bytesOfContent } from './backlog.ts'

@@ -10,8 +10,8 @@ import { CROWDED_SHARE, sizeOf } from '../delivery/mailbox-limiter.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { QueuedMessage } from '../peer/queued-message.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { mustKeep, senderOf } from './backpressure.ts'
 import { post, requestZreConfirmation, sendZmtpPing, write } from './outgoing-messages.ts'
+import { mustKeep, senderOf } from './wait-reason.ts'
 
 /** @returns how many peers get the message. */
 export function shoutLatest(state: PeerMachineState, group: string, content: Frames): number {

@@ -1,16 +1,16 @@
 // What the node asks and tells the peer machine about programs that are behind with their messages.
 // Spec: links.md 8.
 
-import type { Uuid } from '../base/bytes.ts'
-import type { PeerRecord } from './peer/peer-record.ts'
-import type { PeerMachineState } from './peer-machine-state.ts'
+import type { Uuid } from '../../base/bytes.ts'
+import type { PeerRecord } from '../peer/peer-record.ts'
+import type { PeerMachineState } from '../peer-machine-state.ts'
 import {
   announceWait,
   isExcused,
   reportAwaited,
   reportBehind,
   reportCaughtUp,
-} from './rules/backlog-reports.ts'
+} from './backlog-reports.ts'
 
 /** The peer `uuid`, or else the members of `group`, or else all peers. */
 export interface Receivers {

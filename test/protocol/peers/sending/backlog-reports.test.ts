@@ -1,9 +1,9 @@
 /** The reports of programs that are behind, and circles of them. */
 
 import t from 'tap'
-import { fromHex, toHex } from '../../../protocol/base/bytes.ts'
-import { BEHIND_GROUP, WAITING_GROUP } from '../../../protocol/channels/channels.ts'
-import { content, Machine, uuidOf } from '../../support/harmony.ts'
+import { fromHex, toHex } from '../../../../protocol/base/bytes.ts'
+import { BEHIND_GROUP, WAITING_GROUP } from '../../../../protocol/channels/channels.ts'
+import { content, Machine, uuidOf } from '../../../support/harmony.ts'
 
 const ALL = { uuid: undefined, group: undefined }
 
