@@ -156,8 +156,10 @@ export type Effect =
       readonly connection: ConnectionId
       readonly command: HeartbeatListRequest | HeartbeatList
     }
-  /** A peer has said whether its program is behind, so congested() may have changed. */
-  | { readonly type: 'backlog-report' }
+  /** A wait of the program may be over. */
+  | { readonly type: 'check-waits' }
+  /** A reader of the program is stuck, or none is any more (links.md 8.1). */
+  | { readonly type: 'stuck'; readonly isStuck: boolean }
   | PeerEvent
   | ({ readonly type: 'seed' } & SeedOutcome)
   | { readonly type: 'trace'; readonly trace: Trace }

@@ -1,22 +1,19 @@
 // The peer machine: one node's view of its peers and groups. Its inputs are events of connections
 // and the messages on them; its outputs are effects. It has no clock, no randomness and no socket:
 // the same inputs give the same effects. This file has the inputs, the commands of the application
-// and the outputs. The procedures in rules/ decide, and peer-machine-state.ts has the state.
+// and the outputs. The procedures in rules/ and sending/ decide, and peer-machine-state.ts has the state.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
-import { isAlmostDue, NEVER } from '../base/time.ts'
+import { isAlmostDue } from '../base/time.ts'
 import { STOPPING_GROUP } from '../channels/channels.ts'
 import type { Claim } from '../devices/device.ts'
-import type { Sender } from '../links/bytes-in-flight.ts'
 import { LITTLE_BYTES } from '../links/links.ts'
 import type { HeartbeatList, HeartbeatListRequest } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { KnownSession } from '../zmtp/session-mechanism.ts'
-import { type Frames, isVisitor, type ZreMessage } from '../zre/zre.ts'
-import type { LongQueue } from './delivery/long-queues.ts'
-import { isNearLimit, sizeOf } from './delivery/mailbox-limiter.ts'
+import type { Frames, ZreMessage } from '../zre/zre.ts'
 import { isAccepted } from './dialling/connection-table.ts'
 import type { ConnectionChange, Effect } from './effects.ts'
 import { LastDeliveries } from './last-deliveries.ts'
@@ -60,7 +57,7 @@ import { discardMessages, forget } from './rules/peer-cleanup.ts'
 import { handleAnswer, startProbe } from './rules/probe-rules.ts'
 import { pingSuspects } from './rules/quiet-peer-pings.ts'
 import { notesFor } from './rules/session-notes.ts'
-import { SlowPrograms } from './sending/flow.ts'
+import { Flow } from './sending/flow.ts'
 import { sendAllLatest, sendLatest, shoutLatest, timeLatest } from './sending/keep-latest.ts'
 import {
   estimateLink,
@@ -72,15 +69,7 @@ import {
   shout,
   whisper,
 } from './sending/outgoing-messages.ts'
-import {
-  isConfirming,
-  mustProgramWait,
-  mustWait,
-  mustWaitForAnyMember,
-  mustWaitForAnyPeer,
-  mustWaitForGroup,
-  noteInFlight,
-} from './sending/wait-reason.ts'
+import { noteInFlight } from './sending/wait-reason.ts'
 import {
   MemberSync,
   type SyncContacts,
@@ -117,12 +106,18 @@ export interface RunningSync {
  * Then call stop(), write what is left in the mailboxes, close all connections, and call finish().
  */
 export class Harmony {
+  /** Says whether a sender has to wait. Its `handle...` methods are inputs of this machine. */
+  readonly flow: Flow
   readonly #state: PeerMachineState
   #lastDeliveries: LastDeliveries | undefined
-  #slowPrograms: SlowPrograms | undefined
 
   constructor(options: HarmonyOptions) {
     this.#state = new PeerMachineState(options)
+    this.flow = new Flow(this.#state, (now, act) => {
+      this.#begin(now)
+      act()
+      this.#applyExitsAndEntries()
+    })
   }
 
   /**
@@ -444,6 +439,8 @@ export class Harmony {
   /** Does everything that is due. Calling it too early is harmless. */
   handleTimeout(now: number): void {
     const state = this.#begin(now)
+    this.flow.handleTimeout(now)
+    this.#applyExitsAndEntries()
     if (state.now < state.wakeAt) return
     if (state.now >= state.sweepAt) sweep(state)
     for (const peer of state.probes.due(state.now)) handleNoAnswer(state, peer)
@@ -569,8 +566,7 @@ export class Harmony {
 
   /** Whether discovery has not had the time to hear all nodes. */
   isSearching(now: number): boolean {
-    const { clock, sweepAt, discoveryProgress } = this.#state
-    return clock.peek(now, sweepAt) < discoveryProgress.endAt
+    return this.#state.peek(now) < this.#state.discoveryProgress.endAt
   }
 
   /** Like isSearching(), but false once a Sync has searched for the members of this group. */
@@ -680,9 +676,8 @@ export class Harmony {
 
   /** The peers that are not evasive, and entered at least this long ago. */
   settledPeers(ms: number, now: number): Uuid[] {
-    const { peers, clock, sweepAt } = this.#state
-    const at = clock.peek(now, sweepAt) - ms
-    return [...peers.values()]
+    const at = this.#state.peek(now) - ms
+    return [...this.#state.peers.values()]
       .filter(
         ({ present, liveness, sinceAt }) =>
           present && liveness.state === 'entered' && sinceAt <= at,
@@ -710,120 +705,6 @@ export class Harmony {
     return this.#state.mailboxLimiter.counts()
   }
 
-  /**
-   * Whether the program should wait because a queue is too long. Checks the peer `uuid`, or else
-   * the members of `group`, or else all peers. The last two checks skip observers. They also skip
-   * peers that do not answer while their queues have room, because one such peer would block
-   * sending to all others (links.md 5.5).
-   * @param everyMember skips only observers.
-   * @param now the default is the time of the last input.
-   */
-  congested(
-    uuid: Uuid | undefined,
-    group: string | undefined,
-    everyMember = false,
-    now?: number,
-  ): boolean {
-    const state = this.#state
-    if (uuid !== undefined) {
-      const peer = state.peers.get(uuid)
-      return peer?.present === true && mustProgramWait(state, peer)
-    }
-    if (group === undefined) return mustWaitForAnyPeer(state, everyMember)
-    if (state.mailboxLimiter.policyOf(group) === 'keep-latest')
-      return this.#waitsForAllMembers(group)
-
-    const members = state.groups.members(group)
-    if (members === undefined) return false
-    if (everyMember) return mustWaitForAnyMember(state, members)
-    const at = now === undefined ? state.now : state.clock.peek(now, state.sweepAt)
-    return mustWaitForGroup(state, group, at)
-  }
-
-  /** The peers whose queues have reached the fixed limits of congested(). */
-  congestedPeers(): Uuid[] {
-    return [...this.#state.peers.values()].flatMap(({ uuid, mailbox }) =>
-      mailbox.congested ? uuid : [],
-    )
-  }
-
-  /**
-   * The peers that would be dropped if this message were sent to the peer `uuid`, or else to
-   * `group`. Visitors and the members of a group with an overflow policy are left out.
-   */
-  endangeredBy(content: Frames, uuid: Uuid | undefined, group: string | undefined): Peer[] {
-    const { mailboxLimiter, peers } = this.#state
-    const bytes = sizeOf(content)
-    if (mailboxLimiter.isHarmless(bytes)) return []
-    if (group !== undefined && mailboxLimiter.policyOf(group) !== undefined) return []
-
-    const receivers = uuid === undefined ? [...this.#members(group)] : [peers.get(uuid)]
-    return receivers
-      .flatMap((peer) => (peer?.present && mailboxLimiter.endangered(peer, bytes, peers)) || [])
-      .filter((peer) => !isVisitor(peer))
-      .map((peer) => peer.view())
-  }
-
-  /** Whether each recipient of such a message has a congested queue, but still confirms. */
-  areAllBusy(uuid: Uuid | undefined, group: string | undefined, now: number): boolean {
-    const state = this.#state
-    const at = state.clock.peek(now, state.sweepAt)
-    const receivers = uuid === undefined ? [...this.#members(group)] : [state.peers.get(uuid)]
-    return receivers.every(
-      (peer) =>
-        peer === undefined ||
-        peer.isObserver ||
-        (peer.mailbox.congested && isConfirming(state, peer, at)),
-    )
-  }
-
-  /**
-   * When the next member of a group counts as paused, which changes congested() without any input.
-   */
-  nextPauseAt(group: string, now: number): number {
-    const { clock, confirmations, sweepAt } = this.#state
-    const at = clock.peek(now, sweepAt)
-    let nextAt = NEVER
-    for (const peer of this.#members(group)) {
-      const pauseAt = confirmations.pauseAt(peer)
-      if (pauseAt > at) nextAt = Math.min(nextAt, pauseAt)
-    }
-    // After a block, the machine's own clock has not caught up yet, so only a distance is valid.
-    return now + Math.ceil(nextAt - at)
-  }
-
-  /**
-   * Whether a shout is already held for every member of a `keep-latest` group. Only then is the
-   * group congested, so a program that sends in a loop runs at the pace of the fastest member
-   * (links.md 6.5).
-   */
-  #waitsForAllMembers(group: string): boolean {
-    let hasMember = false
-    for (const { mailbox, isObserver } of this.#members(group)) {
-      if (isObserver) continue
-      if (!mailbox.latest?.has(group)) return false
-      hasMember = true
-    }
-    return hasMember
-  }
-
-  /** Whether a sender has to wait for its turn before it sends more to a peer (links.md 5). */
-  mustWait(uuid: Uuid, sender: Sender): boolean {
-    const peer = this.#state.peers.get(uuid)
-    return peer?.present === true && mustWait(peer, sender)
-  }
-
-  /** Whether even small messages to a peer have to wait (links.md 5.4). */
-  isNearLimit(uuid: Uuid): boolean {
-    const peer = this.#state.peers.get(uuid)
-    return peer?.present === true && isNearLimit(peer)
-  }
-
-  /** The first long queue to which the program has kept adding messages (links.md 7). */
-  get longQueue(): LongQueue | undefined {
-    return this.#state.longQueues.first
-  }
-
   #members(group: string | undefined): Iterable<PeerRecord> {
     const { groups, peers } = this.#state
     return group === undefined ? peers.values() : (groups.members(group) ?? [])
@@ -838,10 +719,12 @@ export class Harmony {
     readonly messages: MessageCounts
     readonly counters: Readonly<Record<string, number>>
   } {
-    const { peers, connections, dials, pendingConnections, counters, clock, sweepAt } = this.#state
-    const at = clock.peek(now, sweepAt)
+    const { peers, connections, dials, pendingConnections, counters } = this.#state
+    const at = this.#state.peek(now)
     return {
-      peers: [...peers.values()].filter((peer) => !peer.isSeed).map((peer) => diagnose(peer, at)),
+      peers: [...peers.values()]
+        .filter((peer) => !peer.isSeed)
+        .map((peer) => diagnose(peer, at, this.flow.waitReason({ uuid: peer.uuid }, now))),
       connections: connections.count + pendingConnections.count,
       dials: dials.count,
       arrivals: pendingConnections.count,
@@ -895,16 +778,6 @@ export class Harmony {
   get lastDeliveries(): LastDeliveries {
     this.#lastDeliveries ??= new LastDeliveries(this.#state)
     return this.#lastDeliveries
-  }
-
-  /** For programs that are behind with their messages: ours, and those of peers. */
-  get slowPrograms(): SlowPrograms {
-    this.#slowPrograms ??= new SlowPrograms(this.#state, (now, act) => {
-      this.#begin(now)
-      act()
-      this.#applyExitsAndEntries()
-    })
-    return this.#slowPrograms
   }
 
   /**
@@ -961,6 +834,6 @@ export class Harmony {
 
   /** When to call handleTimeout(); Infinity if nothing waits. */
   pollTimeout(): number {
-    return this.#state.clock.toCaller(this.#state.wakeAt)
+    return Math.min(this.#state.clock.toCaller(this.#state.wakeAt), this.flow.pollTimeout())
   }
 }

@@ -8,10 +8,11 @@ import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
 import type { Headers } from '../zre/zre.ts'
+import { Circles } from './delivery/circles.ts'
 import { DeliveryConfirmations } from './delivery/delivery-confirmations.ts'
 import { LongQueues } from './delivery/long-queues.ts'
 import { MailboxLimiter } from './delivery/mailbox-limiter.ts'
-import { SlowReceivers } from './delivery/slow-programs.ts'
+import { SlowPrograms } from './delivery/slow-programs.ts'
 import { ConnectionTable } from './dialling/connection-table.ts'
 import { DialScheduler } from './dialling/dial-scheduler.ts'
 import { DiscoveryProgress } from './dialling/discovery-progress.ts'
@@ -68,7 +69,8 @@ export class PeerMachineState {
   readonly groups: Groups
   readonly stalledSessions = new StalledSessions()
   readonly longQueues = new LongQueues(this.confirmations)
-  readonly slowReceivers = new SlowReceivers()
+  readonly slowPrograms = new SlowPrograms()
+  readonly circles = new Circles(this.slowPrograms)
   readonly mailboxLimiter: MailboxLimiter
   readonly probes = new ProbeTable()
   readonly refusals: RefusedEndpoints
@@ -117,6 +119,11 @@ export class PeerMachineState {
   /** The time of the current input. */
   get now(): number {
     return this.clock.now
+  }
+
+  /** The time that an input would have now. */
+  peek(callerNow: number): number {
+    return this.clock.peek(callerNow, this.sweepAt)
   }
 
   /**

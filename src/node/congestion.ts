@@ -1,18 +1,17 @@
 // Tells a program when it has to stop sending: congested(), drained(), and the error for a burst.
-// The peer machine knows the queues. This file adds the turns of the event loop, which that cannot
-// see.
+// The peer machine decides. This file adds promises and the turns of the event loop, which that
+// cannot see.
 // Spec: links.md 5.5 and harmony.md 7.17.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
-import type { Harmony } from '../../protocol/peers/harmony.ts'
-import type { Receivers } from '../../protocol/peers/sending/flow.ts'
+import type { Question } from '../../protocol/peers/delivery/circles.ts'
+import type { Flow } from '../../protocol/peers/sending/flow.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import type { Clock } from '../host/host.ts'
 import { BurstError } from './burst-error.ts'
-import type { Circles, DrainWait } from './events/circles.ts'
-import type { Reunion } from './reunion.ts'
+import type { Driver } from './driver.ts'
 import type { NodeContext } from './wiring/node-context.ts'
 
 /** A sending loop has to let the node work after this time, or its peers take it for dead. */
@@ -22,15 +21,12 @@ const FAST_CALLS = 16
 const FAST_MS = 1
 /** A program that fills a queue within this time sends a burst. */
 const BURST_MS = 5_000
-/** So much may wait for the peers to come back after a long block. */
-const HELD_BYTES_MAX = 65_536
 
 export class Congestion {
-  readonly #harmony: Harmony
+  readonly #flow: Flow
   readonly #clock: Clock
   readonly #waiters: Waiters
-  readonly #reunion: Reunion
-  readonly #circles: Circles
+  readonly #driver: Driver
   /**
    * The peers whose queues were congested before this turn, each with the time of the last turn
    * before which it was not.
@@ -39,8 +35,6 @@ export class Congestion {
   /** When the last turn began in which a message had to wait. */
   #turnAt = -NEVER
   #isInTurn = false
-  /** The count of sent messages when a wait last passed a circle. */
-  #passedAtCount = -1
   /** When this turn of a sending loop has lasted too long. Undefined until the loop first asks. */
   #overdueAt: number | undefined
   /** Whether isCongested() has asked the loop to let the node work. */
@@ -48,50 +42,38 @@ export class Congestion {
   #checkedAt = -NEVER
   #skipCount = 0
 
-  constructor({ harmony, host, waiters }: NodeContext, reunion: Reunion, circles: Circles) {
-    this.#harmony = harmony
+  constructor({ harmony, host, waiters }: NodeContext, driver: Driver) {
+    this.#flow = harmony.flow
     this.#clock = host.clock
     this.#waiters = waiters
-    this.#reunion = reunion
-    this.#circles = circles
+    this.#driver = driver
   }
 
   /** See `Lyre.congested()`. Loops call this for each message. */
   isCongested(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {
-    const isLong =
-      this.#ask(uuid, group, everyMember) && this.#mustWait({ uuid, group }, everyMember)
-    if (!isLong) this.#circles.endPoll(uuid, group)
-    return isLong || this.#isTurnOverdue()
-  }
-
-  /** Whether a long queue holds the program up. It does not if a circle lets the program pass. */
-  #mustWait(receivers: Receivers, everyMember: boolean | undefined): boolean {
-    // A loop may ask again after its wait, before it sends.
-    if (this.#passedAtCount === this.#harmony.liveMessages.sent)
-      return this.#isLongPastCircle(receivers.uuid, receivers.group, everyMember)
-    const wait = this.#circles.handlePoll(receivers)
-    return wait === undefined || !this.#isOver(wait, everyMember)
+    if (this.#flow.isClear(uuid, group)) return this.#isTurnOverdue()
+    const mustWait = this.#flow.handleAsked({ uuid, group, everyMember }, this.#driver.now())
+    this.#driver.run()
+    return mustWait || this.#isTurnOverdue()
   }
 
   /** See `Lyre.drained()`. */
-  async drained(
-    { uuid, group, everyMember }: Receivers & { readonly everyMember: boolean | undefined },
-    limits: WaitLimits,
-  ): Promise<void> {
+  async drained(question: Question, limits: WaitLimits): Promise<void> {
     const clock = this.#clock
-    this.#circles.endPoll(uuid, group)
+    const flow = this.#flow
+    const { group } = question
     if (this.#mustYield || this.#isTurnOverdue()) {
       // A timer fires after the sockets have been read and written, while defer() may come sooner.
       await new Promise<void>((resolve) => clock.timer(resolve).set(clock.now() + 1))
     }
 
-    const isLong = this.#ask(uuid, group, everyMember)
-    const wait = isLong ? this.#circles.beginWait({ uuid, group }) : undefined
+    const wait = flow.beginWait(question, this.#driver.now())
+    this.#driver.run()
     // A member that stops answering changes the result without any event.
     const pauseTimer = clock.timer(() => this.#waiters.settle())
     const poll = (): true | undefined => {
-      if (wait === undefined || this.#isOver(wait, everyMember)) return true
-      if (group !== undefined) pauseTimer.set(this.#harmony.nextPauseAt(group, clock.now()))
+      if (wait === undefined || flow.tryWait(wait, clock.now())) return true
+      if (group !== undefined) pauseTimer.set(flow.nextPauseAt(group, clock.now()))
       return undefined
     }
     try {
@@ -99,7 +81,7 @@ export class Congestion {
       await this.#waiters.wait(limits, { poll, late })
     } finally {
       pauseTimer.set(NEVER)
-      if (wait !== undefined) this.#circles.endWait(wait)
+      if (wait !== undefined) flow.endWait(wait)
     }
   }
 
@@ -108,13 +90,13 @@ export class Congestion {
    * @throws BurstError if the message would drop a peer that has had no chance to read.
    */
   checkBurst(content: Frames, uuid: Uuid | undefined, group: string | undefined): void {
-    if (!this.#isInTurn) this.#beginTurn(this.#harmony.congestedPeers())
-    for (const peer of this.#harmony.endangeredBy(content, uuid, group)) {
+    if (!this.#isInTurn) this.#beginTurn(this.#flow.congestedPeers())
+    for (const peer of this.#flow.endangeredBy(content, uuid, group)) {
       const since = this.#congestedSince.get(peer.uuid)
       if (since !== undefined) {
         // One weak member must never end a publisher.
         const now = this.#clock.now()
-        if (now - since > BURST_MS || !this.#harmony.areAllBusy(uuid, group, now)) continue
+        if (now - since > BURST_MS || !this.#flow.areAllBusy({ uuid, group }, now)) continue
         // A program that catches the error must not lose the earlier messages a moment later.
         this.#congestedSince.set(peer.uuid, now)
       }
@@ -122,11 +104,6 @@ export class Congestion {
         `this message is not sent, because the program has sent more to ${peer.name} in a short time than its queue can hold. The earlier messages still arrive. In a loop, await lyre.drained() whenever lyre.congested() is true`,
       )
     }
-  }
-
-  /** Call it for each message of the program. */
-  handleSent(content: Frames): void {
-    this.#circles.handleSent(content)
   }
 
   /** A message of the program has to wait, and all queues were empty before. */
@@ -146,36 +123,6 @@ export class Congestion {
     this.#clock.defer(() => {
       this.#isInTurn = false
     })
-  }
-
-  #isOver({ uuid, group, mayPass }: DrainWait, everyMember: boolean | undefined): boolean {
-    if (!mayPass) return !this.#isQueueLong(uuid, group, everyMember)
-    if (this.#isLongPastCircle(uuid, group, everyMember)) return false
-    this.#passedAtCount = this.#harmony.liveMessages.sent
-    return true
-  }
-
-  #isLongPastCircle(
-    uuid: Uuid | undefined,
-    group: string | undefined,
-    everyMember: boolean | undefined,
-  ): boolean {
-    return this.#harmony.slowPrograms.pastCircle(() => this.#isQueueLong(uuid, group, everyMember))
-  }
-
-  /** Like #isQueueLong(), for a question of the program. */
-  #ask(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {
-    if (this.#isQueueLong(uuid, group, everyMember)) return true
-    // A member that is passed over during an outage must not drop what is sent meanwhile.
-    if (this.#harmony.slowPrograms.isAnyBehind) this.#circles.announceWait({ uuid, group })
-    return false
-  }
-
-  #isQueueLong(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {
-    if (this.#reunion.bytes > HELD_BYTES_MAX) return true
-    // The first check is cheap, and needs no time.
-    if (!this.#harmony.congested(uuid, group, true)) return false
-    return this.#harmony.congested(uuid, group, everyMember, this.#clock.now())
   }
 
   /** It is true only once in TURN_MS_MAX, so a loop that skips messages loses few. */

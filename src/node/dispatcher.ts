@@ -8,8 +8,7 @@ import type { CallSite } from '../base/call-site.ts'
 import { BurstError } from './burst-error.ts'
 import type { Channels } from './channels/channels.ts'
 import type { Driver } from './driver.ts'
-import { Backlog } from './events/backlog.ts'
-import { Backlogs } from './events/backlogs.ts'
+import { Backlog, type BacklogNode } from './events/backlog.ts'
 import { EventStream } from './events/event-stream.ts'
 import type { HandlerEvent, LyreEvent, ReceivedMessage } from './events/events.ts'
 import { HeardEvents } from './events/heard-events.ts'
@@ -33,6 +32,9 @@ const SLOW_LOOP =
   'move slow work out of the loop, raise limits.eventBytesMax, or use a feed for data that must ' +
   'not get lost. If you no longer read the events, abort their signal'
 
+const STUCK =
+  'this program has handled none of its waiting messages for 30 s, so their senders no longer wait for it: give each wait in its listeners and in its loops over events() a time limit'
+
 /** A handler of a message or value could switch on again what that of `stop` has switched off. */
 const WITHHELD_AFTER_STOP: ReadonlySet<string> = new Set(['whisper', 'shout', 'value'])
 
@@ -43,7 +45,6 @@ const { emit: emitToProgram } = EventEmitter.prototype
 export class Dispatcher {
   readonly held = new HeldEvents((event) => this.#deliver(event))
   readonly lateReaders: LateReaders
-  readonly backlogs: Backlogs
   readonly heardEvents: HeardEvents
   readonly watchedListeners: WatchedListeners
   /** Undefined until the first channel opens. */
@@ -53,6 +54,7 @@ export class Dispatcher {
   readonly #driver: Driver
   readonly #observers: () => readonly (EventObserver | undefined)[]
   readonly #warnings: Warnings
+  readonly #backlogNode: BacklogNode
   readonly #streams = new Set<EventStream>()
 
   /**
@@ -86,15 +88,13 @@ export class Dispatcher {
       surface: (error) => this.surface(error),
     })
     this.#warnings = new Warnings(lyre, node.problems)
-    this.backlogs = new Backlogs({
-      warnings: this.#warnings,
-      clock: node.host.clock,
-      slowPrograms: () => node.harmony.slowPrograms,
-      commandTime: () => driver.commandTime(),
-      write: () => node.harmony.idle || driver.run(),
-      settle: () => node.waiters.settle(),
-    })
-    const ofListeners = new Backlog(this.backlogs, node.settings.limits, 'listeners')
+    this.#backlogNode = {
+      flow: node.harmony.flow,
+      now: () => driver.now(),
+      run: () => driver.run(),
+      defer: (callback) => node.host.clock.defer(callback),
+    }
+    const ofListeners = new Backlog(this.#backlogNode, node.settings.limits, 'listeners')
     this.watchedListeners = new WatchedListeners(ofListeners, (error) => this.#takeError(error))
   }
 
@@ -124,7 +124,7 @@ export class Dispatcher {
     }
 
     const { limits } = this.#node.settings
-    const backlog = new Backlog(this.backlogs, limits, site === undefined ? 'pipe' : 'loop')
+    const backlog = new Backlog(this.#backlogNode, limits, site === undefined ? 'pipe' : 'loop')
     const stream = new EventStream(limits, backlog, ended, overran)
     if (signal?.aborted) {
       stream.end()
@@ -135,6 +135,12 @@ export class Dispatcher {
         this.lateReaders.add(STREAM, (event) => this.#streams.has(stream) && stream.push(event))
     }
     return stream
+  }
+
+  /** A reader of the program is stuck, or none is any more. */
+  handleStuck(isStuck: boolean): void {
+    if (isStuck) this.#warnings.raise('events-unhandled', STUCK, { severity: 'warning' })
+    else this.#warnings.end('events-unhandled')
   }
 
   /** A warning that a library has emitted also reaches the streams and the log. */

@@ -35,8 +35,8 @@ export interface DriverHandlers {
    * @returns how long the machine slept.
    */
   readonly checkAddresses: (now: number) => number
-  /** A peer has said whether its program is behind. */
-  readonly reported: () => void
+  /** A reader of the program is stuck, or none is any more. */
+  readonly stuck: (isStuck: boolean) => void
   /** The process has not run for so long that peers may have forgotten the node. */
   readonly stoodStill: () => void
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
@@ -171,9 +171,11 @@ export class Driver {
         this.#dispatchConnection(effect.connection, { type: 'closed', reason: effect.reason })
         mesh?.close(effect.connection)
         break
-      case 'backlog-report':
-        this.#handlers.reported()
+      case 'check-waits':
         this.#waiters.settle()
+        break
+      case 'stuck':
+        this.#handlers.stuck(effect.isStuck)
         break
       case 'seed':
         this.parts.discoveries.handleOutcome(effect)

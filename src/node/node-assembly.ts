@@ -115,7 +115,7 @@ export class NodeAssembly {
       values: () => this.values?.list(undefined) ?? [],
     })
     const reunion = new Reunion(context, driver)
-    this.congestion = new Congestion(context, reunion, events.backlogs.circles)
+    this.congestion = new Congestion(context, driver)
     const sender = new Sender(lyre, context, driver, this.congestion, reunion, () =>
       this.openValues(),
     )
@@ -408,14 +408,13 @@ export class NodeAssembly {
     return new Driver(this.#context, parts, {
       emit: (event) => this.core.events.dispatch(event),
       checkAddresses: (now) => checkAddresses(this.core, now),
-      reported: () => this.core.events.backlogs.circles.check(),
+      stuck: (isStuck) => this.core.events.handleStuck(isStuck),
       stoodStill: () => this.core.settings.isInternal || this.core.sender.reunion.begin(),
       checked: () => {
         this.core.events.heardEvents.poll()
-        this.core.events.backlogs.poll()
         this.core.sender.copies?.buffers.poll()
         if (this.core.sender.hasProgramSent)
-          warnOfLongQueue(this.core.usageWarnings, this.core.harmony.longQueue)
+          warnOfLongQueue(this.core.usageWarnings, this.core.harmony.flow.longQueue)
       },
     })
   }

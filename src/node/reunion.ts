@@ -28,8 +28,6 @@ export class Reunion {
   peers: Peer[] | undefined
   /** The names of the peers that the messages wait for. */
   awaited: () => string[] = () => []
-  /** The memory of the waiting messages. */
-  bytes = 0
   readonly #node: NodeContext
   readonly #driver: Driver
   #held: HeldMessage[] = []
@@ -68,8 +66,8 @@ export class Reunion {
 
     const copy = frames.map((frame) => Uint8Array.from(frame))
     this.#held.push({ send: () => send(copy), isRecipient, recipients })
-    this.bytes += MESSAGE_BYTES + sizeOf(frames)
-    if (this.bytes > this.#node.settings.limits.queueBytesMax / 2) this.end()
+    harmony.flow.heldBytes += MESSAGE_BYTES + sizeOf(frames)
+    if (harmony.flow.heldBytes > this.#node.settings.limits.queueBytesMax / 2) this.end()
     return recipients.length
   }
 
@@ -78,7 +76,7 @@ export class Reunion {
     if (this.peers === undefined) return
     const held = this.#held
     this.peers = undefined
-    this.bytes = 0
+    this.#node.harmony.flow.heldBytes = 0
     this.#held = []
     this.#ending?.abort(END)
 

@@ -217,7 +217,7 @@ export class Sender {
     if (isTracked) {
       this.hasProgramSent = true
       if (!wasIdle) congestion.checkBurst(frames, uuid, group)
-      congestion.handleSent(frames)
+      harmony.flow.handleSent(frames)
     }
     if (copies?.isNeededBefore(frames)) {
       const recipientCount = group === undefined ? 1 : harmony.peerCount(group)

@@ -3,14 +3,14 @@
  * nodes of this process share, so the product needs no hooks for them.
  */
 
+import { SlowPrograms } from '../../protocol/peers/delivery/slow-programs.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import { StalledSessions } from '../../protocol/peers/liveness/stalled-sessions.ts'
 import { Mailbox } from '../../protocol/peers/peer/mailbox.ts'
+import { Flow } from '../../protocol/peers/sending/flow.ts'
 import type { Invariant } from '../../sim/checker/findings.ts'
 import type { WorkloadName } from '../../sim/runs/workloads.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon-discovery.ts'
-import { Backlogs } from '../../src/node/events/backlogs.ts'
-import { Circles } from '../../src/node/events/circles.ts'
 import { EventStream } from '../../src/node/events/event-stream.ts'
 import { LateReaders } from '../../src/node/events/late-readers.ts'
 import { ListQueries } from '../../src/node/lists/list-queries.ts'
@@ -549,16 +549,22 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'drops messages whose senders could not know better',
     breaks: ['I27'],
     workload: 'obvious',
-    make: () => wrap(Backlogs.prototype, 'isExcused', () => false),
+    make: () => wrap(Flow.prototype, 'isExcused', () => false),
   },
   {
     name: 'breaks no circle',
     breaks: ['I31'],
     workload: 'obvious',
-    make: () => wrap(Circles.prototype, 'check', () => {}),
+    make: () => wrap(SlowPrograms.prototype, 'isInCircle', () => false),
   },
   {
     name: 'lets no loop finish after a signal',
+    breaks: ['I28'],
+    workload: 'obvious',
+    make: () => wrap(EventStream.prototype, 'waitingMessages', () => []),
+  },
+  {
+    name: 'takes a signal for a call of stop()',
     breaks: ['I28'],
     workload: 'obvious',
     make: () => wrap(Lifecycle.prototype, 'noteSignal', () => {}),

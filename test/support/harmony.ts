@@ -137,7 +137,8 @@ export function line(effect: Deed): string {
       return `seed ${effect.endpoint} ${effect.uuid?.slice(0, 4) ?? effect.reason}`
     case 'trace':
       return `trace ${effect.trace.type}`
-    case 'backlog-report':
+    case 'check-waits':
+    case 'stuck':
       return effect.type
     default:
       return isEvent(effect) ? event(effect) : `${effect.type} ${effect.connection}`
@@ -320,6 +321,11 @@ export class Machine {
 
   shout(group: string, ...texts: readonly string[]): number {
     return this.harmony.shout(group, content(...texts), this.now)
+  }
+
+  /** Whether the program has to wait for a peer, or else for a group, or else for any peer. */
+  mustWait(uuid?: Uuid, group?: string, everyMember?: boolean): boolean {
+    return this.harmony.flow.waitReason({ uuid, group, everyMember }, this.now) !== undefined
   }
 
   diagnostics() {

@@ -4,6 +4,8 @@
  * nothing is left at the end.
  */
 
+import { fromHex } from '../../protocol/base/bytes.ts'
+import { BEHIND_GROUP, WAITING_GROUP } from '../../protocol/channels/channels.ts'
 import type { Effect, PeerEvent } from '../../protocol/peers/effects.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
 import { HARMONY_LIMITS } from '../../protocol/peers/options.ts'
@@ -11,6 +13,7 @@ import type { ConnectionId } from '../../protocol/peers/peer/connection-states.t
 import type { Wire } from '../../protocol/peers/peer/mailbox.ts'
 import type { ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import { endpointOf, harmonyOf, uuidOf } from '../../test/support/harmony.ts'
+import { FlowProgram } from './flow-program.ts'
 import type { Random } from './random.ts'
 import { expect, Grammar, type Tally, type Target, type Trial } from './trial.ts'
 
@@ -42,6 +45,8 @@ const PEERS = Array.from({ length: 7 }, (_, peer) => ({
   uuid: uuidOf(peer),
   endpoint: endpointOf(peer),
 }))
+/** Only they get the reports of a program that is behind. */
+const LYRE_PEERS: readonly Peer[] = PEERS.slice(1, 3)
 const NEW = { up: false, stalled: false, heardSequence: 0, peer: undefined }
 const CONTENT = [Uint8Array.of(1, 2, 3)]
 const WAITS = [0, 1, 50, 100, 250, 500, 1_000, 1_500, 3_000, 7_000, 30_000]
@@ -71,6 +76,7 @@ class HarmonyTrial implements Trial {
   readonly over = false
   readonly #tally: Tally
   readonly #harmony: Harmony
+  readonly #program: FlowProgram
   readonly #grammar = new Grammar()
   readonly #connections = new Map<ConnectionId, Connection>()
   #now = 0
@@ -85,6 +91,8 @@ class HarmonyTrial implements Trial {
     const options: object = { limits: LIMITS, overflow: OVERFLOW, ...timeouts }
     this.#harmony = harmonyOf(options)
     this.#harmony.start(endpointOf(0))
+    const uuids = PEERS.map(({ uuid }) => uuid)
+    this.#program = new FlowProgram(this.#harmony, uuids, GROUPS)
   }
 
   step(random: Random): void {
@@ -105,6 +113,7 @@ class HarmonyTrial implements Trial {
     else if (random.once(4)) this.#restart()
     else this.#return(random)
     this.#wait(0)
+    if (random.once(2)) this.#runProgram(random)
     if (random.once(8)) this.#hearNobody(random)
     if (--this.#checkIn === 0) this.#check()
   }
@@ -112,6 +121,8 @@ class HarmonyTrial implements Trial {
   end(): void {
     this.#note('all are quiet')
     this.#wait(100_000)
+    this.#program.end(this.#now)
+    this.#wait(0)
     this.#check()
     const { peers, connections, dials, arrivals } = this.#harmony.diagnostics(this.#now)
     expect(peers.length + connections + dials + arrivals === 0, 'nothing is left behind')
@@ -152,7 +163,7 @@ class HarmonyTrial implements Trial {
 
   #message(random: Random, from: Peer): ZreCommand | { type: 'unknown'; id: number } {
     const group = random.pick(GROUPS)
-    const kind = random.below(32)
+    const kind = random.below(38)
     if (kind < 6) return { type: 'whisper', content: CONTENT }
     if (kind < 12) return { type: 'shout', group, content: CONTENT }
     if (kind < 17) return { type: 'join', group, status: random.below(4) }
@@ -163,7 +174,16 @@ class HarmonyTrial implements Trial {
     if (kind < 29) return { type: 'leader', group, leader: '' }
     if (kind < 30) return { type: 'unknown', id: 99 }
     if (kind < 31) return { type: 'goodbye' }
-    return this.#hello(random, from)
+    if (kind < 32) return this.#hello(random, from)
+    if (kind < 33) return { type: 'shout', group: WAITING_GROUP, content: [] }
+
+    const awaited = PEERS.flatMap(({ uuid }) => (random.once(2) ? uuid : []))
+    const report = [Uint8Array.of(random.pick([0, 1, 1, 2, 3])), fromHex(awaited.join(''))]
+    return {
+      type: 'shout',
+      group: BEHIND_GROUP,
+      content: report.slice(0, random.pick([0, 1, 2, 2])),
+    }
   }
 
   #hello(random: Random, from: Peer): ZreCommand {
@@ -241,7 +261,9 @@ class HarmonyTrial implements Trial {
     connection.peer = peer
     this.#input(undefined, `up ${connection.id} ${peer?.uuid}`)
     const answers = peer !== PEERS[3]
-    const change = { type: 'up', uuid: peer?.uuid, address, answers } as const
+    const isLyre = peer !== undefined && LYRE_PEERS.includes(peer)
+    const session = isLyre ? { continues: false, told: 0, read: 0, token: peer.uuid } : undefined
+    const change = { type: 'up', uuid: peer?.uuid, address, answers, session } as const
     this.#harmony.handleConnection(connection.id, change, this.#now)
     this.#wait(0)
   }
@@ -327,6 +349,11 @@ class HarmonyTrial implements Trial {
     expect(this.#harmony.peerCount(group) === this.#harmony.peers(group).length, 'a count')
   }
 
+  #runProgram(random: Random): void {
+    this.#note(`the program: ${this.#program.step(random, this.#now)}`)
+    this.#wait(0)
+  }
+
   #restart(): void {
     this.#note('stop and start')
     this.#harmony.stop()
@@ -389,13 +416,17 @@ class HarmonyTrial implements Trial {
 
       case 'hold':
       case 'resume':
-        expect(id < 0, 'who is held is an accepted connection')
+        expect(id < 0 || this.#mayBeShared(id), 'who is held is accepted or shared')
         expect(this.#connections.has(id), 'who is held is open')
         break
 
       default:
         if ('peer' in effect) this.#grammar.hear(effect as PeerEvent)
     }
+  }
+
+  #mayBeShared(id: ConnectionId): boolean {
+    return LYRE_PEERS.some((peer) => peer === this.#connections.get(id)?.peer)
   }
 
   #check(): void {

@@ -1,9 +1,24 @@
 // Whose programs are behind with the messages that they have received: those of peers, and our own.
-// Both last no longer than a session.
+// A report lasts no longer than its session, but a reader outlives sessions.
 // Spec: links.md 8.
 
 import type { Uuid } from '../../base/bytes.ts'
+import { NEVER } from '../../base/time.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
+
+const STUCK_MS = 30_000
+
+/** The peer `uuid`, or else the members of `group`, or else all peers. */
+export interface Receivers {
+  readonly uuid?: Uuid | undefined
+  readonly group?: string | undefined
+}
+
+/** A reader of the program: a loop over events(), or all async listeners together. */
+export interface Reader {
+  /** Whether it handles all its messages at the same time, as async listeners do. */
+  readonly isConcurrent: boolean
+}
 
 /** What a peer that is behind has said. */
 export interface BehindReport {
@@ -25,19 +40,42 @@ export interface ToldSender {
   isWaiting: boolean
 }
 
-export class SlowReceivers {
+export class SlowPrograms {
   readonly behind = new Map<PeerRecord, BehindReport>()
   readonly told = new Map<PeerRecord, ToldSender>()
   /** The nodes that our own report names. */
   awaited: readonly Uuid[] = []
-  /** Set while a wait is checked that may pass the peers of a circle. */
-  isCircleOpen = false
+  /** The readers that slow their senders, each with the time of its last sign of work. */
+  readonly readers = new Map<Reader, number>()
+  /** The readers that handle nothing, and so no longer slow anybody. */
+  readonly stuckReaders = new Set<Reader>()
 
   /** Whether our program has to wait for a peer. */
-  slowsDown(peer: PeerRecord): boolean {
+  slowsDown(peer: PeerRecord, pastCircle = false): boolean {
     if (this.behind.size === 0) return false
     const report = this.behind.get(peer)
-    return report !== undefined && !(report.isInCircle && this.isCircleOpen)
+    return report !== undefined && !(report.isInCircle && pastCircle)
+  }
+
+  behindAmong({ uuid, group }: Receivers): PeerRecord[] {
+    return [...this.behind.keys()].filter((peer) => {
+      if (uuid !== undefined) return peer.uuid === uuid
+      return !peer.isObserver && (group === undefined || peer.groups.has(group))
+    })
+  }
+
+  /** Whether one of these peers is known to wait for this node. */
+  isInCircle(receivers: Receivers): boolean {
+    return this.behindAmong(receivers).some((peer) => this.behind.get(peer)?.isInCircle)
+  }
+
+  /** The readers that have shown no sign of work for too long. */
+  overdueReaders(now: number): Reader[] {
+    return [...this.readers].flatMap(([reader, at]) => (now >= at + STUCK_MS ? reader : []))
+  }
+
+  pollTimeout(): number {
+    return this.readers.size === 0 ? NEVER : Math.min(...this.readers.values()) + STUCK_MS
   }
 
   remove(peer: PeerRecord): void {

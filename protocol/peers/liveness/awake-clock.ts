@@ -14,6 +14,8 @@ const ROUNDING_MS = 0.001
 export class AwakeClock {
   /** The time of the input that is being handled. Only advance() sets it. */
   now: number
+  /** The same time on the caller's clock. */
+  callerNow: number
   #sleptMs = 0
   #wokeAt = -NEVER
 
@@ -21,6 +23,7 @@ export class AwakeClock {
     // Not a field initializer: with one, V8 allocates a number each time `now` is passed to a
     // function (docs/adr/0007).
     this.now = 0
+    this.callerNow = 0
   }
 
   /** For how long the node has run since it last slept. */
@@ -38,7 +41,10 @@ export class AwakeClock {
     const now = callerNow - this.#sleptMs
     // Store the time only if it changed, because storing allocates, and all messages of one read
     // have the same time.
-    if (now !== this.now) this.now = now
+    if (now !== this.now) {
+      this.now = now
+      this.callerNow = callerNow
+    }
     if (now - dueAt <= LATE_MS) return false
     this.#sleptMs = callerNow - dueAt
     this.now = dueAt

@@ -83,6 +83,14 @@ export type ExitCause =
   | 'refused'
   | 'stop'
 
+/**
+ * Why a program should wait before it sends more. `queue-limit`: a queue has reached a fixed
+ * threshold. `link`: more is in flight than the link or a synchronous handler takes in time.
+ * `slow-program`: the receiving program is behind. `latest-held`: a shout with the policy
+ * `keep-latest` waits. `after-block`: this node meets its peers again after a long block.
+ */
+export type WaitReason = 'queue-limit' | 'link' | 'slow-program' | 'latest-held' | 'after-block'
+
 /** A node, as discovery or its own HELLO reports it. */
 export interface ReportedNode {
   readonly uuid: Uuid
@@ -440,6 +448,8 @@ export interface PeerDiagnostics extends Peer {
   readonly waiting: number
   /** Bytes of content in this queue. */
   readonly waitingBytes: number
+  /** Why the program should wait before it sends more to this peer, or null. */
+  readonly waitReason: WaitReason | null
   /** Messages that were written, but not yet confirmed. */
   readonly unconfirmed: number
   /** Whether the peer can confirm what it has read. False without a connection to it. */
@@ -460,7 +470,7 @@ export interface PeerDiagnostics extends Peer {
 }
 
 /** A snapshot of a peer for diagnostics(). */
-export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
+export function diagnose(peer: PeerRecord, now: number, waitReason?: WaitReason): PeerDiagnostics {
   const { state, connection: outbound = 0 } = peer.outbound
   return {
     ...peer.view(),
@@ -471,6 +481,7 @@ export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
     link: state === 'own' || state === 'shared' ? 'up' : state,
     waiting: peer.mailbox.waiting.messages,
     waitingBytes: peer.mailbox.waiting.bytes,
+    waitReason: waitReason ?? (peer.mailbox.latest?.count ? 'latest-held' : null),
     unconfirmed: peer.mailbox.unconfirmed,
     confirms: peer.canAnswerPing,
     sentSequence: peer.mailbox.sequence,

@@ -155,7 +155,7 @@ export function leave(
   state.groups.exit(peer)
   for (const group of peer.mailbox.latest?.groups() ?? []) dropLatest(state, peer, group)
   state.stalledSessions.remove(peer)
-  state.slowReceivers.remove(peer)
+  state.slowPrograms.remove(peer)
   state.presentCount--
   state.discoveryProgress.unreached.delete(peer.uuid)
   if (cause === 'expired') state.discoveryProgress.handleExpired(peer, state.now)

@@ -5,6 +5,8 @@
 import { fromHex, toHex, type Uuid } from '../../base/bytes.ts'
 import { BEHIND_GROUP, WAITING_GROUP } from '../../channels/channels.ts'
 import type { Frames } from '../../zre/zre.ts'
+import type { Standstill, Wait } from '../delivery/circles.ts'
+import type { BehindReport } from '../delivery/slow-programs.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { sendLatest } from './keep-latest.ts'
@@ -20,7 +22,7 @@ const EXCUSED_BYTES_MAX = 67_108_864
 
 /** Tells a Lyre peer that our program is behind (links.md 8.1). */
 export function reportBehind(state: PeerMachineState, sender: PeerRecord): void {
-  const { told, awaited } = state.slowReceivers
+  const { told, awaited } = state.slowPrograms
   sendReport(state, sender, awaited)
   // Without a connection, the report leaves later, and the answer to the next PING has to do.
   const pingNumber = sender.mailbox.pingCount + 1
@@ -29,11 +31,11 @@ export function reportBehind(state: PeerMachineState, sender: PeerRecord): void 
 }
 
 export function reportCaughtUp(state: PeerMachineState): void {
-  const { slowReceivers } = state
-  const told = [...slowReceivers.told.keys()]
-  slowReceivers.told.clear()
-  slowReceivers.awaited = []
-  for (const report of slowReceivers.behind.values()) report.isInCircle = false
+  const { slowPrograms } = state
+  const told = [...slowPrograms.told.keys()]
+  slowPrograms.told.clear()
+  slowPrograms.awaited = []
+  for (const report of slowPrograms.behind.values()) report.isInCircle = false
   for (const peer of told) sendReport(state, peer, undefined)
 }
 
@@ -46,7 +48,7 @@ export function isExcused(
   sender: PeerRecord | undefined,
   excusedBytes: number,
 ): boolean {
-  const { told } = state.slowReceivers
+  const { told } = state.slowPrograms
   // The node has held this message back, as it does during its start, and its sender has left.
   if (!sender?.present) return excusedBytes < (told.size + 1) * EXCUSED_BYTES_MAX
 
@@ -63,7 +65,7 @@ export function isExcused(
 
 /** The program of a peer waits for ours. */
 export function handleWaiting(state: PeerMachineState, peer: PeerRecord): void {
-  const known = state.slowReceivers.told.get(peer)
+  const known = state.slowPrograms.told.get(peer)
   if (known !== undefined) known.isWaiting = true
 }
 
@@ -75,7 +77,7 @@ export function handleReport(
   peer: PeerRecord,
   [flag, names]: Frames,
 ): void {
-  const { behind } = state.slowReceivers
+  const { behind } = state.slowPrograms
   if (flag?.[0] === 1) {
     const before = behind.get(peer) ?? { isInCircle: false, knowsOfWait: false }
     behind.set(peer, { ...before, awaited: names && decodeUuids(names) })
@@ -83,13 +85,13 @@ export function handleReport(
     behind.delete(peer)
     sendLatest(state, peer)
   }
-  state.effects.push({ type: 'backlog-report' })
+  checkCircles(state)
 }
 
 /** Our program has begun to wait for these peers, which are behind (links.md 8.4). */
 export function announceWait(state: PeerMachineState, peers: readonly PeerRecord[]): void {
   for (const peer of peers) {
-    const report = state.slowReceivers.behind.get(peer)
+    const report = state.slowPrograms.behind.get(peer)
     if (report?.awaited === undefined || report.knowsOfWait) continue
     report.knowsOfWait = true
     sendNotice(state, peer, WAITING_GROUP, [])
@@ -98,31 +100,33 @@ export function announceWait(state: PeerMachineState, peers: readonly PeerRecord
 
 // Circles.
 
-/**
- * A reader of our program stands still while the program waits for these peers (links.md 8.5).
- * @param peers empty once that has ended.
- * @param passed undefined unless the node has let waits pass, and its reader has still taken
- *   nothing. Then: the peers of such waits that have not ended.
- */
-export function reportAwaited(
-  state: PeerMachineState,
-  peers: readonly PeerRecord[],
-  passed: readonly PeerRecord[] | undefined,
-): void {
-  const { slowReceivers } = state
+/** Reports for whom a reader that stands still waits, and breaks a circle (links.md 8.5, 8.6). */
+export function checkCircles(state: PeerMachineState): void {
+  const { circles, clock } = state
+  const standstill = circles.standstill(clock.callerNow)
+  reportAwaited(state, standstill)
+  circles.giveTurns(standstill, clock.callerNow)
+  state.effects.push({ type: 'check-waits' })
+}
+
+function reportAwaited(state: PeerMachineState, standstill: Standstill): void {
+  const { slowPrograms } = state
+  const peersOf = (waits: readonly Wait[]): Set<PeerRecord> =>
+    new Set(waits.flatMap((wait) => slowPrograms.behindAmong(wait)))
+  const held = standstill.is === 'passed' ? peersOf(standstill.held) : undefined
+
   const awaited = new Set<Uuid>()
-  for (const peer of peers) {
-    const report = slowReceivers.behind.get(peer)
-    if (report === undefined) continue
+  for (const peer of standstill.is === 'moving' ? [] : peersOf(standstill.waits)) {
+    const report = slowPrograms.behind.get(peer) as BehindReport
     report.isInCircle ||= report.awaited?.includes(state.options.uuid) === true
-    const mayName = passed === undefined || (passed.includes(peer) && !report.isInCircle)
+    const mayName = held === undefined || (held.has(peer) && !report.isInCircle)
     if (mayName) for (const uuid of [peer.uuid, ...(report.awaited ?? [])]) awaited.add(uuid)
   }
 
   const sorted = [...awaited].slice(0, AWAITED_MAX).sort()
-  if (sorted.join() === slowReceivers.awaited.join()) return
-  slowReceivers.awaited = sorted
-  for (const peer of slowReceivers.told.keys()) sendReport(state, peer, sorted)
+  if (sorted.join() === slowPrograms.awaited.join()) return
+  slowPrograms.awaited = sorted
+  for (const peer of slowPrograms.told.keys()) sendReport(state, peer, sorted)
 }
 
 /** @param awaited undefined if the program has caught up. */

@@ -122,7 +122,7 @@ function mustWait(
 
 /** Until its first piece can leave, a newer shout may replace a waiting one. */
 function mayBegin(state: PeerMachineState, peer: PeerRecord, window: PieceWindow): boolean {
-  return peer.isUp && !state.slowReceivers.slowsDown(peer) && window.nextBytes(state.now) > 0
+  return peer.isUp && !state.slowPrograms.slowsDown(peer) && window.nextBytes(state.now) > 0
 }
 
 function sendPieces(state: PeerMachineState, peer: PeerRecord): void {
@@ -168,7 +168,7 @@ function messageOf({ group, content }: Shout, bytes: number, senderGroup: string
 function requestConfirmation(state: PeerMachineState, peer: PeerRecord): void {
   const { latest, pieceWindow } = peer.mailbox
   // A peer that is behind says by itself when it has caught up.
-  if (state.slowReceivers.slowsDown(peer) && latest?.begun === undefined) return
+  if (state.slowPrograms.slowsDown(peer) && latest?.begun === undefined) return
   if (pieceWindow?.isSplitting && pieceWindow.awaitsAnswer) return
   if (peer.canAnswerPing) sendZmtpPing(state, peer)
   else if (peer.isUp) requestZreConfirmation(state, peer)

@@ -3,12 +3,14 @@
 // share of that queue. So its turn comes when the peer has confirmed its earlier messages.
 // Spec: links.md 4 to 6.
 
+import type { Uuid } from '../../base/bytes.ts'
 import type { Sender } from '../../links/bytes-in-flight.ts'
 import { assumedBoundBytes } from '../../links/link-estimate.ts'
 import { FRESH_MS, LITTLE_BYTES, SHARED_WINDOW_BYTES_MIN } from '../../links/links.ts'
+import type { Question } from '../delivery/circles.ts'
 import { isNearLimit } from '../delivery/mailbox-limiter.ts'
 import { CONGESTED_BYTES_MAX } from '../peer/message-queue.ts'
-import type { PeerRecord } from '../peer/peer-record.ts'
+import type { PeerRecord, WaitReason } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 
 /** A sender may fill this part of the bound, whatever the others do. */
@@ -25,37 +27,67 @@ const JUST_IN_TIME_MS = 20
 const LARGE_ROUND_TRIPS = 4
 /** Only one larger shout of a group is in flight on a link that has not been measured. */
 const UNMEASURED_BYTES_MAX = 32_768
-/** A healthy peer may answer this much later than its link allows, as when it handles a message. */
-const LATE_MS_MAX = 250
 
 /**
- * Whether a sender should wait before it sends more to a peer.
+ * Why a sender should wait before it sends more over the link to a peer.
  * @param linkCount how many links share the assumed rate.
  */
-export function mustWait(peer: PeerRecord, sender: Sender, linkCount = 1): boolean {
+export function linkReason(
+  peer: PeerRecord,
+  sender: Sender,
+  linkCount = 1,
+): WaitReason | undefined {
   const { mailbox } = peer
   const { bytes } = mailbox.inFlight
   // No bound is below LITTLE_BYTES, so an idle link needs no calculation.
   const boundBytes = bytes > LITTLE_BYTES ? boundOf(peer, linkCount) : undefined
-  if (!mailbox.congested && (boundBytes === undefined || bytes <= boundBytes)) return false
-  if (isNearLimit(peer)) return true
+  if (!mailbox.congested && (boundBytes === undefined || bytes <= boundBytes)) return undefined
+  if (isNearLimit(peer)) return 'queue-limit'
 
   // Half of the queue is a share too, because small limits are reached with few bytes.
   const shareBytes = Math.max(LITTLE_BYTES, SENDER_SHARE * (boundBytes ?? CONGESTED_BYTES_MAX))
-  return mailbox.inFlight.bytesOf(sender) > Math.min(shareBytes, bytes / 2)
-}
-
-/** Whether the program should wait for a peer: for its link, or for its program. */
-export function mustProgramWait(state: PeerMachineState, peer: PeerRecord, linkCount = 1): boolean {
-  return mustWait(peer, undefined, linkCount) || state.slowReceivers.slowsDown(peer)
+  if (mailbox.inFlight.bytesOf(sender) <= Math.min(shareBytes, bytes / 2)) return undefined
+  return mailbox.congested ? 'queue-limit' : 'link'
 }
 
 /**
- * Whether the program should wait for any peer. The links that it is filling share the assumed
- * rate.
- * @param everyMember whether evasive and silent peers count although their queues have room.
+ * Why the program should wait for the peer `uuid`, or else for `group`, or else for any peer.
+ * @param now the default is the time of the last input.
  */
-export function mustWaitForAnyPeer(state: PeerMachineState, everyMember: boolean): boolean {
+export function programReason(
+  state: PeerMachineState,
+  uuid: Uuid | undefined,
+  group: string | undefined,
+  how: Question,
+  now?: number,
+): WaitReason | undefined {
+  if (uuid !== undefined) {
+    const peer = state.peers.get(uuid)
+    return peer?.present ? peerReason(state, peer, how, 1) : undefined
+  }
+  if (group === undefined) return anyPeerReason(state, how)
+
+  const members = state.groups.members(group)
+  if (members === undefined) return undefined
+  const policy = state.mailboxLimiter.policyOf(group)
+  if (policy === 'keep-latest') return isHeldForAll(members, group) ? 'latest-held' : undefined
+  if (how.everyMember) return memberReason(state, members, how)
+  const hasPolicy = policy !== undefined
+  return answeringMemberReason(state, members, { ...how, hasPolicy }, now ?? state.now)
+}
+
+function peerReason(
+  { slowPrograms }: PeerMachineState,
+  peer: PeerRecord,
+  { pastCircle }: Question,
+  linkCount: number,
+): WaitReason | undefined {
+  if (slowPrograms.slowsDown(peer, pastCircle)) return 'slow-program'
+  return linkReason(peer, undefined, linkCount)
+}
+
+/** The links that the program is filling share the assumed rate. */
+function anyPeerReason(state: PeerMachineState, how: Question): WaitReason | undefined {
   let linkCount = 0
   for (const peer of state.peers.values()) {
     if (peer.mailbox.inFlight.bytes > SHARED_WINDOW_BYTES_MIN && hasBound(peer)) linkCount++
@@ -63,48 +95,67 @@ export function mustWaitForAnyPeer(state: PeerMachineState, everyMember: boolean
 
   for (const peer of state.peers.values()) {
     if (!peer.present || peer.isObserver) continue
-    if (!mustProgramWait(state, peer, Math.max(1, linkCount))) continue
-    if (everyMember || isResponsive(peer) || !hasRoom(state, peer)) return true
+    const reason = peerReason(state, peer, how, Math.max(1, linkCount))
+    if (reason && (how.everyMember || isResponsive(peer) || !hasRoom(state, peer))) return reason
   }
-  return false
+  return undefined
 }
 
 /**
- * Whether the program should wait for any member of a group. The members share the assumed rate.
+ * The members share the assumed rate.
  * @param isSkipped chooses the members that do not count.
  */
-export function mustWaitForAnyMember(
+function memberReason(
   state: PeerMachineState,
   members: ReadonlySet<PeerRecord>,
+  how: Question,
   isSkipped?: (peer: PeerRecord) => boolean,
-): boolean {
+): WaitReason | undefined {
   let linkCount = 0
   for (const peer of members) if (hasBound(peer)) linkCount++
   for (const peer of members) {
-    if (!peer.isObserver && mustProgramWait(state, peer, linkCount) && !isSkipped?.(peer))
-      return true
+    const reason = peer.isObserver ? undefined : peerReason(state, peer, how, linkCount)
+    if (reason && !isSkipped?.(peer)) return reason
   }
-  return false
+  return undefined
 }
 
 /**
- * Like mustWaitForAnyMember(), but a member that has stopped answering does not hold up the others
- * while its queue has room. If no member answers, all count, because more messages would only fill
- * their queues (links.md 5.5).
+ * Like memberReason(), but a member that has stopped answering does not hold up the others while
+ * its queue has room. If no member answers, all count, because more messages would only fill their
+ * queues (links.md 5.5).
  */
-export function mustWaitForGroup(state: PeerMachineState, group: string, now: number): boolean {
-  const members = state.groups.members(group) ?? new Set()
-  const isPaused = (peer: PeerRecord): boolean => now >= state.confirmations.pauseAt(peer)
+function answeringMemberReason(
+  state: PeerMachineState,
+  members: ReadonlySet<PeerRecord>,
+  how: Question & { readonly hasPolicy: boolean },
+  now: number,
+): WaitReason | undefined {
   const hasAnswer = [...members].some((peer) => !peer.isObserver && isAnswering(state, peer, now))
-  if (!hasAnswer) return mustWaitForAnyMember(state, members)
+  if (!hasAnswer) return memberReason(state, members, how)
 
-  const hasPolicy = state.mailboxLimiter.policyOf(group) !== undefined
-  // The fixed limits keep a short pause from overflowing a queue on a fast link.
-  const isSkipped = (peer: PeerRecord): boolean =>
-    isResponsive(peer)
-      ? isPaused(peer) && !peer.mailbox.congested && !state.slowReceivers.slowsDown(peer)
-      : hasPolicy || hasRoom(state, peer)
-  return mustWaitForAnyMember(state, members, isSkipped)
+  const isSkipped = (peer: PeerRecord): boolean => {
+    if (!isResponsive(peer)) return how.hasPolicy || hasRoom(state, peer)
+    // The fixed limits keep a short pause from overflowing a queue on a fast link.
+    if (peer.mailbox.congested || state.slowPrograms.slowsDown(peer, how.pastCircle)) return false
+    return now >= state.confirmations.pauseAt(peer)
+  }
+  return memberReason(state, members, how, isSkipped)
+}
+
+/**
+ * Whether a shout is already held for every member of a `keep-latest` group. Only then is the group
+ * congested, so a program that sends in a loop runs at the pace of the fastest member
+ * (links.md 6.5).
+ */
+function isHeldForAll(members: ReadonlySet<PeerRecord>, group: string): boolean {
+  let hasMember = false
+  for (const { mailbox, isObserver } of members) {
+    if (isObserver) continue
+    if (!mailbox.latest?.has(group)) return false
+    hasMember = true
+  }
+  return hasMember
 }
 
 /** Whether more messages can wait for an absent peer without the risk that it is dropped. */
@@ -112,20 +163,8 @@ function hasRoom({ mailboxLimiter }: PeerMachineState, { mailbox }: PeerRecord):
   return !mailbox.congested || !mailboxLimiter.isCrowded(mailbox)
 }
 
-/**
- * Whether a peer still confirms, at the pace that its link has shown. A steady sender can fill the
- * queue of a peer that has stopped before that peer counts as paused (harmony.md 7.17).
- */
-export function isConfirming(state: PeerMachineState, peer: PeerRecord, now: number): boolean {
-  if (!peer.canAnswerPing || !isAnswering(state, peer, now)) return false
-  const request = state.confirmations.requestTo(peer)
-  const { estimate } = peer.mailbox
-  if (request === undefined || estimate === undefined) return true
-  return now < request.progressAt + estimate.answerMs(request.aheadBytes ?? 0) + LATE_MS_MAX
-}
-
 /** Whether a peer is responsive, and has not paused. */
-function isAnswering(state: PeerMachineState, peer: PeerRecord, now: number): boolean {
+export function isAnswering(state: PeerMachineState, peer: PeerRecord, now: number): boolean {
   return isResponsive(peer) && now < state.confirmations.pauseAt(peer)
 }
 
@@ -144,7 +183,7 @@ export function mustKeep(
   bytes: number,
 ): boolean {
   const { mailbox } = peer
-  if (!peer.isUp || state.slowReceivers.slowsDown(peer)) return true
+  if (!peer.isUp || state.slowPrograms.slowsDown(peer)) return true
   if (mailbox.inFlight.bytesOf(senderOf(group)) === 0) return false
 
   // A peer that pauses has a queue too, however few bytes are in it.

@@ -1,7 +1,10 @@
-// Measures what one reader of a program has not handled yet.
+// Measures what one reader of a program has not handled yet. If that is too much, the peer machine
+// tells the senders. The node keeps reading, because the program may await the answer to a call.
 // Spec: links.md 8.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Reader } from '../../../protocol/peers/delivery/slow-programs.ts'
+import type { Flow } from '../../../protocol/peers/sending/flow.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 
 /** This is high, so that a listener that uploads each picture for 200 ms keeps its concurrency. */
@@ -14,13 +17,12 @@ export interface ReaderLimits {
   readonly eventBytesMax: number
 }
 
-/** Decides whether the senders have to wait. */
-export interface BacklogWatcher {
-  /** See `Backlog.isExcused()`. */
-  isExcused(backlog: Backlog, sender: Uuid, excusedBytes: number): boolean
-  handleMessage(backlog: Backlog, sender: Uuid, isLong: boolean): void
-  handleProgress(backlog: Backlog): void
-  handleCaughtUp(backlog: Backlog): void
+export interface BacklogNode {
+  readonly flow: Flow
+  now(): number
+  /** Carries out the effects of the peer machine. */
+  run(): void
+  defer(callback: () => void): void
 }
 
 export function bytesOfContent(content: Frames): number {
@@ -30,17 +32,16 @@ export function bytesOfContent(content: Frames): number {
 }
 
 /** The unhandled events of one reader: a loop over events(), or all async listeners together. */
-export class Backlog {
-  /** Whether the reader handles all its messages at the same time, as async listeners do. */
+export class Backlog implements Reader {
   readonly isConcurrent: boolean
-  readonly #all: BacklogWatcher
+  readonly #node: BacklogNode
   readonly #behindCount: number
   readonly #behindBytes: number
   #isRead: boolean
 
   /** @param reader a `pipe` may ignore all events, so it slows nobody until it has read. */
-  constructor(all: BacklogWatcher, limits: ReaderLimits, reader: 'loop' | 'listeners' | 'pipe') {
-    this.#all = all
+  constructor(node: BacklogNode, limits: ReaderLimits, reader: 'loop' | 'listeners' | 'pipe') {
+    this.#node = node
     this.#behindCount = Math.min(BEHIND_MESSAGES, limits.eventsMax * BEHIND_SHARE)
     this.#behindBytes = limits.eventBytesMax * BEHIND_SHARE
     this.#isRead = reader !== 'pipe'
@@ -58,30 +59,38 @@ export class Backlog {
    * @param excusedBytes the memory of such messages that wait already.
    */
   isExcused(sender: Uuid, excusedBytes: number): boolean {
-    return this.#isRead && this.#all.isExcused(this, sender, excusedBytes)
+    return this.#isRead && this.#node.flow.isExcused(this, sender, excusedBytes)
   }
 
   /** A message has come. `count` and `bytes` measure all that waits now. */
   handleMessage(sender: Uuid, count: number, bytes: number): void {
-    if (!this.#isRead) return
-    this.#all.handleMessage(this, sender, count > this.#behindCount || bytes > this.#behindBytes)
+    const node = this.#node
+    const isLong = count > this.#behindCount || bytes > this.#behindBytes
+    if (!this.#isRead || !(isLong || node.flow.isSlow(this))) return
+    // A write can cause events, which must not overtake this message on its way to the listeners.
+    if (node.flow.handleBehind(this, sender, node.now())) node.defer(node.run)
   }
 
   /** The reader has taken an event. `count` and `bytes` measure the rest. */
   handleTaken(count: number, bytes: number): void {
-    const isShort = count <= this.#behindCount / 2 && bytes <= this.#behindBytes / 2
-    if (isShort) this.#all.handleCaughtUp(this)
-    else this.#all.handleProgress(this)
+    if (count <= this.#behindCount / 2 && bytes <= this.#behindBytes / 2) this.close()
+    else this.handleProgress()
   }
 
   /** The reader has made progress with messages that it took earlier. */
   handleProgress(): void {
+    const node = this.#node
     this.#isRead = true
-    this.#all.handleProgress(this)
+    if (!node.flow.isSlow(this)) return
+    node.flow.handleProgress(this, node.now())
+    node.run()
   }
 
-  /** The reader gets no more messages, or has dropped those that waited. */
+  /** The reader has caught up, gets no more messages, or has dropped those that waited. */
   close(): void {
-    this.#all.handleCaughtUp(this)
+    const node = this.#node
+    if (!node.flow.isSlow(this)) return
+    node.flow.handleCaughtUp(this, node.now())
+    node.run()
   }
 }

@@ -268,13 +268,12 @@ t.test('a sender can see that its mailbox is congested (harmony.md 7.6)', async 
   machine.enter(1, { groups: ['A'] })
   machine.enter(2)
   machine.stalled.add(1)
-  const { harmony } = machine
   const seen = () => [
-    harmony.congested(undefined, undefined),
-    harmony.congested(uuidOf(1), undefined),
-    harmony.congested(uuidOf(2), undefined),
-    harmony.congested(undefined, 'A'),
-    harmony.congested(undefined, 'B'),
+    machine.mustWait(),
+    machine.mustWait(uuidOf(1)),
+    machine.mustWait(uuidOf(2)),
+    machine.mustWait(undefined, 'A'),
+    machine.mustWait(undefined, 'B'),
   ]
   for (let count = 0; count < 10; count++) machine.whisper(1, '')
   t.strictSame(seen(), [false, false, false, false, false])

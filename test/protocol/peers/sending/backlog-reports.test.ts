@@ -5,14 +5,14 @@ import { fromHex, toHex } from '../../../../protocol/base/bytes.ts'
 import { BEHIND_GROUP, WAITING_GROUP } from '../../../../protocol/channels/channels.ts'
 import { content, Machine, uuidOf } from '../../../support/harmony.ts'
 
-const ALL = { uuid: undefined, group: undefined }
+const READER = { isConcurrent: false }
 
 /** A node with the Lyre peers 1 and 2, which are in G, and the foreign peer 3. */
 function begin() {
   const machine = new Machine()
   for (const peer of [1, 2]) machine.enterLyre(peer, { groups: ['G'] })
   machine.enter(3)
-  const { slowPrograms } = machine.harmony
+  const { flow } = machine.harmony
 
   const tell = (peer, group, ...frames) =>
     machine.say(-peer, { type: 'shout', group, content: frames })
@@ -26,39 +26,44 @@ function begin() {
       .map(({ connection, command: { type, group, content = [] } }) =>
         [connection, group?.match(/\w+$/m)[0] ?? type, ...content.map(toHex)].join(' ').trim(),
       )
-  return { machine, slowPrograms, tell, report, sent }
+  /** The reader stands still for a second. */
+  const stand = () => {
+    machine.now += 1_000
+    machine.harmony.handleTimeout(machine.now)
+  }
+  return { machine, flow, stand, tell, report, sent }
 }
 
 t.test('a node that is behind tells each Lyre sender once (links.md 8.1)', async (t) => {
-  const { machine, slowPrograms, sent } = begin()
-  for (const peer of [1, 1, 3]) slowPrograms.reportBehind(uuidOf(peer), machine.now)
+  const { machine, flow, sent } = begin()
+  for (const peer of [1, 1, 3]) flow.handleBehind(READER, uuidOf(peer), machine.now)
   t.strictSame(sent(), ['1 behind 01', '1 ping'])
-  slowPrograms.reportCaughtUp(machine.now)
+  flow.handleCaughtUp(READER, machine.now)
   t.strictSame(sent(), ['1 behind 00'])
 })
 
 t.test('a node that is behind honours reports too (links.md 8.2)', async (t) => {
-  const { machine, slowPrograms, report } = begin()
-  slowPrograms.reportBehind(uuidOf(1), machine.now)
+  const { machine, flow, report } = begin()
+  flow.handleBehind(READER, uuidOf(1), machine.now)
   report(1)
-  t.ok(machine.harmony.congested(uuidOf(1), undefined))
+  t.ok(machine.mustWait(uuidOf(1)))
 })
 
 t.test('a held message is excused if its sender has left (links.md 8.3)', async (t) => {
-  const { machine, slowPrograms } = begin()
+  const { machine, flow } = begin()
   machine.say(-1, { type: 'goodbye' })
-  t.ok(slowPrograms.isExcused(uuidOf(1), 0))
+  t.ok(flow.isExcused(READER, uuidOf(1), 0))
 })
 
 t.test('a message is excused until its sender knows better (links.md 8.3 and 8.4)', async (t) => {
-  const { machine, slowPrograms, tell } = begin()
+  const { machine, flow, tell } = begin()
   const isNextExcused = (peer, excusedBytes = 0) => {
     machine.say(-peer, { type: 'whisper', content: content('photo') })
-    return slowPrograms.isExcused(uuidOf(peer), excusedBytes)
+    return flow.isExcused(READER, uuidOf(peer), excusedBytes)
   }
   t.strictSame([isNextExcused(1), isNextExcused(3)], [true, false], 'a foreign one never is')
 
-  slowPrograms.reportBehind(uuidOf(1), machine.now)
+  flow.handleBehind(READER, uuidOf(1), machine.now)
   machine.settle()
   t.strictSame([isNextExcused(1), isNextExcused(1)], [true, true])
   machine.say(-1, { type: 'ping-ok' })
@@ -70,49 +75,45 @@ t.test('a message is excused until its sender knows better (links.md 8.3 and 8.4
 })
 
 t.test('a wait is announced once, and not to Lyre 0.12 (links.md 8.4)', async (t) => {
-  const { machine, slowPrograms, tell, report, sent } = begin()
+  const { machine, flow, tell, report, sent } = begin()
   report(1)
   tell(2, BEHIND_GROUP, Uint8Array.of(1))
-  for (const group of ['OTHER', 'G', 'G']) slowPrograms.announceWait({ ...ALL, group }, machine.now)
+  for (const group of ['OTHER', 'G', 'G']) flow.beginWait({ group }, machine.now)
   t.strictSame(sent(), ['1 waiting'])
 })
 
-t.test(
-  'a report names whom the program waits for, and whom they name (links.md 8.5)',
-  async (t) => {
-    const { machine, slowPrograms, report, sent } = begin()
-    slowPrograms.reportBehind(uuidOf(1), machine.now)
-    report(2, 7)
-    slowPrograms.reportAwaited([ALL], undefined, machine.now)
-    slowPrograms.reportAwaited([ALL], undefined, machine.now)
-    t.strictSame(sent(), [`1 behind 01 ${uuidOf(2)}${uuidOf(7)}`])
-    t.notOk(slowPrograms.isInCircle(ALL))
+t.test('a report names whom the program awaits, and whom they name (links.md 8.5)', async (t) => {
+  const { machine, flow, stand, report, sent } = begin()
+  flow.handleBehind(READER, uuidOf(1), machine.now)
+  report(2, 7)
+  const wait = flow.beginWait({}, machine.now)
+  machine.lines()
+  stand()
+  stand()
+  t.strictSame(sent(), [`1 behind 01 ${uuidOf(2)}${uuidOf(7)}`])
+  t.notOk(flow.tryWait(wait, machine.now))
 
-    slowPrograms.reportAwaited([ALL], [], machine.now)
-    t.strictSame(sent(), ['1 behind 01'])
+  flow.handleProgress(READER, machine.now)
+  t.strictSame(sent(), ['1 behind 01'])
+})
+
+t.test(
+  'a wait passes only the peers of a circle, and names the others (links.md 8.6)',
+  async (t) => {
+    const { machine, flow, stand, report, sent } = begin()
+    flow.handleBehind(READER, uuidOf(1), machine.now)
+    report(1, 0)
+    report(2)
+    const wait = flow.beginWait({}, machine.now)
+    stand()
+    machine.lines()
+    stand()
+    t.strictSame([flow.tryWait(wait, machine.now), sent()], [false, [`1 behind 01 ${uuidOf(2)}`]])
+
+    report(1)
+    machine.say(-2, { type: 'shout', group: BEHIND_GROUP, content: [Uint8Array.of(0)] })
+    t.ok(flow.tryWait(wait, machine.now), 'the circle outlasts the report that has shown it')
+    flow.handleCaughtUp(READER, machine.now)
+    t.notOk(flow.tryWait(wait, machine.now), 'but not the backlog')
   },
 )
-
-t.test('a peer is still named if it holds up a wait that may pass (links.md 8.5)', async (t) => {
-  const { machine, slowPrograms, report, sent } = begin()
-  slowPrograms.reportBehind(uuidOf(1), machine.now)
-  report(1, 0)
-  report(2)
-  slowPrograms.reportAwaited([ALL], [ALL], machine.now)
-  t.strictSame(sent(), [`1 behind 01 ${uuidOf(2)}`])
-})
-
-t.test('a wait passes only the peers of a circle, until it ends (links.md 8.6)', async (t) => {
-  const { machine, slowPrograms, report } = begin()
-  const isHeldBy = (peer) =>
-    slowPrograms.pastCircle(() => machine.harmony.congested(uuidOf(peer), undefined))
-  report(1, 0)
-  report(2)
-  slowPrograms.reportAwaited([ALL], undefined, machine.now)
-  report(1)
-  t.ok(slowPrograms.isInCircle({ ...ALL, uuid: uuidOf(1) }))
-  t.strictSame([isHeldBy(1), isHeldBy(2)], [false, true])
-
-  slowPrograms.reportCaughtUp(machine.now)
-  t.ok(isHeldBy(1))
-})

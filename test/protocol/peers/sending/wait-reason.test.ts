@@ -72,11 +72,18 @@ t.test(
       const { harmony } = machine
       machine.stalled.add(1)
       for (let count = 0; count < 11; count++) whisper(machine, 100_000, filler)
-      t.strictSame([harmony.mustWait(PEER, filler), harmony.mustWait(PEER, other)], [true, false])
+      t.strictSame(
+        [harmony.flow.mustWait(PEER, filler), harmony.flow.mustWait(PEER, other)],
+        [true, false],
+      )
 
       whisper(machine, 300_000, other)
-      t.equal(harmony.mustWait(PEER, other), true, 'the other one waits once it has had its share')
-      t.equal(harmony.isNearLimit(PEER), false)
+      t.equal(
+        harmony.flow.mustWait(PEER, other),
+        true,
+        'the other one waits once it has had its share',
+      )
+      t.equal(harmony.flow.isNearLimit(PEER), false)
     }
   },
 )
@@ -86,11 +93,11 @@ t.test('all senders wait near the limit of a mailbox (links.md 5.4)', async (t) 
   const { harmony } = machine
   machine.stalled.add(1)
   for (let count = 0; count < 3; count++) whisper(machine, 1)
-  t.strictSame([harmony.congested(PEER), harmony.mustWait(PEER, 'feed')], [true, false])
+  t.strictSame([machine.mustWait(PEER), harmony.flow.mustWait(PEER, 'feed')], [true, false])
   for (let count = 0; count < 3; count++) whisper(machine, 1)
-  t.strictSame([harmony.mustWait(PEER, 'feed'), harmony.isNearLimit(PEER)], [true, true])
+  t.strictSame([harmony.flow.mustWait(PEER, 'feed'), harmony.flow.isNearLimit(PEER)], [true, true])
   t.strictSame(
-    [harmony.mustWait(uuidOf(9), 'feed'), harmony.isNearLimit(uuidOf(9))],
+    [harmony.flow.mustWait(uuidOf(9), 'feed'), harmony.flow.isNearLimit(uuidOf(9))],
     [false, false],
   )
 })
@@ -99,12 +106,12 @@ t.test('the first burst is bounded, although no message waits here (links.md 5.2
   const machine = withMembers()
   const { harmony } = machine
   whisper(machine, 600_000)
-  t.equal(harmony.congested(PEER), false)
+  t.equal(machine.mustWait(PEER), false)
   whisper(machine, 100_000)
   sent(machine)
-  t.strictSame([harmony.congested(PEER), harmony.mustWait(PEER, 'feed')], [true, false])
+  t.strictSame([machine.mustWait(PEER), harmony.flow.mustWait(PEER, 'feed')], [true, false])
   confirm(machine)
-  t.equal(harmony.congested(PEER), false)
+  t.equal(machine.mustWait(PEER), false)
 })
 
 t.test('a fast link has no bound until a round has been queued (links.md 4.1)', async (t) => {
@@ -112,22 +119,21 @@ t.test('a fast link has no bound until a round has been queued (links.md 4.1)', 
   machine.harmony.mailbox(1).path = { isUnlimited: true }
   whisper(machine, 700_000)
   sent(machine)
-  t.equal(machine.harmony.congested(PEER), false)
+  t.equal(machine.mustWait(PEER), false)
   overload(machine, 4_000)
-  t.equal(machine.harmony.congested(PEER), true)
+  t.equal(machine.mustWait(PEER), true)
 })
 
 t.test('the members of a group share the assumed rate (links.md 4.2)', async (t) => {
   const machine = withMembers()
-  const { harmony } = machine
   shout(machine, 400_000, 'SAMPLES')
   const results = [
-    harmony.congested(undefined, 'SAMPLES'),
-    harmony.congested(),
-    harmony.congested(PEER),
+    machine.mustWait(undefined, 'SAMPLES'),
+    machine.mustWait(),
+    machine.mustWait(PEER),
   ]
   t.strictSame(results, [true, true, false])
-  t.equal(harmony.congested(undefined, 'EMPTY'), false)
+  t.equal(machine.mustWait(undefined, 'EMPTY'), false)
 })
 
 /** Both members owe an answer for more than their bound. */
@@ -135,8 +141,7 @@ function withFullLinks() {
   const machine = withMembers()
   shout(machine, 700_000, 'SAMPLES')
   machine.at(100)
-  const waits = (everyMember?) =>
-    machine.harmony.congested(undefined, 'SAMPLES', everyMember, machine.now)
+  const waits = (everyMember?) => machine.mustWait(undefined, 'SAMPLES', everyMember)
   return { machine, waits }
 }
 
@@ -152,7 +157,7 @@ function hearSecond(machine, until) {
 t.test('a paused member is skipped until its mailbox is too long (links.md 5.5)', async (t) => {
   const { machine, waits } = withFullLinks()
   hearSecond(machine, 1_500)
-  t.strictSame([waits(), machine.harmony.nextPauseAt('SAMPLES', machine.now)], [true, 1_600])
+  t.strictSame([waits(), machine.harmony.flow.nextPauseAt('SAMPLES', machine.now)], [true, 1_600])
   hearSecond(machine, 1_600)
   t.strictSame([waits(), waits(true)], [false, true])
 
@@ -175,12 +180,11 @@ t.test('a member without a connection counts as paused (links.md 5.5)', async (t
 
 t.test('the wait for a group goes on while no member answers (links.md 5.5)', async (t) => {
   const { machine, waits } = withFullLinks()
-  const { harmony } = machine
   for (const at of [2_000, 20_000]) {
     machine.at(at)
     t.equal(waits(), true)
   }
-  t.strictSame([harmony.congested(), harmony.congested(undefined, undefined, true)], [false, true])
+  t.strictSame([machine.mustWait(), machine.mustWait(undefined, undefined, true)], [false, true])
   machine.at(31_000)
   t.equal(waits(), false, 'until they exit')
 })
@@ -189,7 +193,7 @@ t.test('the link to a foreign peer has no bound and no warning (links.md 4.1)', 
   const machine = new Machine()
   machine.enter(1)
   overload(machine, 20_000)
-  t.strictSame([machine.harmony.congested(PEER), machine.harmony.longQueue], [false, undefined])
+  t.strictSame([machine.mustWait(PEER), machine.harmony.flow.longQueue], [false, undefined])
 })
 
 t.test(
@@ -344,18 +348,18 @@ t.test('a long queue is noticed before it overflows (links.md 7.1)', async (t) =
   for (let count = 0; count < 7; count++) whisper(machine, 1_000_000)
   t.equal(mailbox.waiting.messages, 7)
   machine.harmony.handleTimeout(machine.now + 1_000)
-  t.equal(machine.harmony.longQueue.name, 'p1')
+  t.equal(machine.harmony.flow.longQueue.name, 'p1')
 })
 
 t.test('a loop waits only if a shout waits for each member (links.md 6.5)', async (t) => {
   const machine = withMembers()
-  const isCongested = () => machine.harmony.congested(undefined, 'CAMERA')
+  const isCongested = () => machine.mustWait(undefined, 'CAMERA')
   for (const bytes of [200_000, 7]) shout(machine, bytes)
   sent(machine)
-  t.strictSame([isCongested(), machine.harmony.congested(PEER)], [true, false])
+  t.strictSame([isCongested(), machine.mustWait(PEER)], [true, false])
   confirm(machine, 2)
   t.equal(isCongested(), false)
-  t.equal(new Machine({ overflow: LATEST }).harmony.congested(undefined, 'CAMERA'), false)
+  t.equal(new Machine({ overflow: LATEST }).mustWait(undefined, 'CAMERA'), false)
 })
 
 t.test('waiting shouts count towards the limits, but end no contact (links.md 6.6)', async (t) => {
@@ -374,14 +378,14 @@ t.test('waiting shouts count towards the limits, but end no contact (links.md 6.
 t.test('a program that keeps adding to a long queue is noticed (links.md 7.1)', async (t) => {
   const flooding = withMembers()
   overload(flooding, 11_000)
-  t.equal(flooding.harmony.longQueue, undefined)
+  t.equal(flooding.harmony.flow.longQueue, undefined)
   overload(flooding, 3_000)
-  t.equal(flooding.harmony.longQueue.name, 'p1')
+  t.equal(flooding.harmony.flow.longQueue.name, 'p1')
 
   const burst = withMembers()
   overload(burst, 3_000)
   overload(burst, 20_000, () => whisper(burst, 100, 'values'))
-  t.equal(burst.harmony.longQueue, undefined, 'one that has ended its burst is not')
+  t.equal(burst.harmony.flow.longQueue, undefined, 'one that has ended its burst is not')
 })
 
 t.test('a single large burst is a cause of a long queue (links.md 7.1)', async (t) => {
@@ -392,7 +396,7 @@ t.test('a single large burst is a cause of a long queue (links.md 7.1)', async (
     return { at: 0, mark: machine.harmony.mailbox(1).mark() }
   })
   overload(machine, 13_000, () => whisper(machine, 16))
-  t.strictSame(Object.keys(machine.harmony.longQueue), ['name', 'queueMs'])
+  t.strictSame(Object.keys(machine.harmony.flow.longQueue), ['name', 'queueMs'])
 })
 
 t.test('commands that wait behind one large message are noticed (links.md 7.1)', async (t) => {
@@ -406,9 +410,9 @@ t.test('commands that wait behind one large message are noticed (links.md 7.1)',
     }
   }
   addCommands(14_000)
-  t.equal(machine.harmony.longQueue, undefined)
+  t.equal(machine.harmony.flow.longQueue, undefined)
   addCommands(17_000)
-  t.equal(machine.harmony.longQueue.messageBytes, 20_000_000)
+  t.equal(machine.harmony.flow.longQueue.messageBytes, 20_000_000)
 })
 
 /** A foreign peer that has confirmed the first of several large whispers after a long time. */
@@ -476,14 +480,14 @@ t.test(
     const machine = withMembers()
     const { harmony } = machine
     const seen = () => [
-      harmony.congested(undefined, undefined),
-      harmony.congested(PEER, undefined),
-      harmony.congested(uuidOf(2), undefined),
-      harmony.congested(undefined, 'SAMPLES'),
+      machine.mustWait(),
+      machine.mustWait(PEER),
+      machine.mustWait(uuidOf(2)),
+      machine.mustWait(undefined, 'SAMPLES'),
     ]
     report(machine, 1, true)
     t.strictSame(seen(), [true, true, false, true])
-    t.equal(harmony.mustWait(PEER, 'calls'), false)
+    t.equal(harmony.flow.mustWait(PEER, 'calls'), false)
     report(machine, 1, false)
     t.strictSame(seen(), [false, false, false, false])
   },
@@ -502,14 +506,14 @@ t.test(
 
     machine.stalled.add(1)
     for (let count = 0; count < 20; count++) shout(machine, 3, 'A')
-    t.equal(machine.harmony.congested(undefined, 'A'), false)
+    t.equal(machine.mustWait(undefined, 'A'), false)
     t.equal(machine.harmony.peerCount(), 1, 'it misses shouts, and is not dropped')
   },
 )
 
 t.test('recipients are busy if all are congested and answer (harmony.md 7.17)', async (t) => {
   const machine = withMembers()
-  const areBusy = (uuid, group) => machine.harmony.areAllBusy(uuid, group, machine.now)
+  const areBusy = (uuid, group) => machine.harmony.flow.areAllBusy({ uuid, group }, machine.now)
   machine.stalled.add(1)
   for (let count = 0; count < 3; count++) shout(machine, 1_000_000, 'SAMPLES')
   machine.settle()
@@ -522,9 +526,26 @@ t.test('a message that would overflow a queue names its peer (harmony.md 7.17)',
   const machine = withMembers({ limits: { queueBytesMax: 100_000 } })
   const content = [new Uint8Array(60_000)]
   const endangered = (group) =>
-    machine.harmony.endangeredBy(content, undefined, group).map(({ name }) => name)
+    machine.harmony.flow.endangeredBy(content, undefined, group).map(({ name }) => name)
   machine.stalled.add(1)
   t.strictSame(endangered('SAMPLES'), [])
   for (let count = 0; count < 2; count++) whisper(machine, 60_000)
   t.strictSame([endangered('SAMPLES'), endangered('CAMERA')], [['p1'], []])
+})
+
+t.test('the diagnostics of a peer say why the program has to wait for it', async (t) => {
+  const reasonAfter = (act) => {
+    const machine = withMembers()
+    act(machine)
+    return machine.diagnostics().peers[0].waitReason
+  }
+  const reasons = [
+    () => {},
+    (machine) => whisper(machine, 900_000),
+    (machine) => whisper(machine, 2_000_000),
+    (machine) => report(machine, 1, true),
+    (machine) => [1, 2].map(() => shout(machine, 100_000, 'CAMERA')),
+    (machine) => Object.assign(machine.harmony.flow, { heldBytes: 100_000 }),
+  ].map(reasonAfter)
+  t.strictSame(reasons, [null, 'link', 'queue-limit', 'slow-program', 'latest-held', 'after-block'])
 })
