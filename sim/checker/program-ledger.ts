@@ -39,6 +39,10 @@ export class ProgramAccount {
   isCutShort = false
   /** Whether its stop has warned of messages without a confirmation. */
   isWarned = false
+  /** How many messages have come since its loop began, and the loop has not taken. */
+  untakenCount = 0
+  /** How many of them were there at a signal. */
+  owedCount = 0
   /** When it last handled a message. */
   handledAt = -NEVER
   /** The peers to which its reader has just sent, while it waits for them. */
@@ -170,6 +174,28 @@ export class ProgramLedger {
     const { uuid } = reader.simulated
     reader.handledAt = this.#clock.now
     this.#handled.set(uuid, (this.#handled.get(uuid) ?? new Set()).add(number))
+  }
+
+  /** The node has emitted a message while a loop of the program runs. */
+  handleArrived(reader: ProgramAccount): void {
+    reader.untakenCount++
+  }
+
+  /** The loop has taken messages, or has learnt that it has missed them. */
+  handleTaken(reader: ProgramAccount, count: number): void {
+    reader.untakenCount = Math.max(0, reader.untakenCount - count)
+    reader.owedCount = Math.max(0, reader.owedCount - count)
+  }
+
+  handleSignal(reader: ProgramAccount): void {
+    reader.owedCount = reader.untakenCount
+  }
+
+  /** The event `stop` has ended the loop of a program. */
+  checkLoopEnd(reader: ProgramAccount): void {
+    if (reader.owedCount > 0) this.handleLateEvent(reader, 'a message that waited at the signal')
+    reader.untakenCount = 0
+    reader.owedCount = 0
   }
 
   /** A program has got a message or a value after its event `stop`. */

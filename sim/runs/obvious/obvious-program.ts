@@ -32,8 +32,6 @@ export class ObviousProgram {
   /** Undefined from the event `stop` on, although the loop may still handle waiting messages. */
   #stream: EventStream | undefined
   #hasLooked = false
-  /** After a signal: the `askCount` at which the loop has taken the messages that waited then. */
-  #askGoal: number | undefined
 
   /** Runs the lines before `await lyre.start()`. */
   constructor(lyre: Lyre, habits: Habits, around: Surroundings) {
@@ -58,7 +56,7 @@ export class ObviousProgram {
    */
   async run(): Promise<boolean> {
     const { bursts, lookMs, restMs, end } = this.#habits
-    this.#askGoal = undefined
+    this.#account.owedCount = 0
     this.#setUp()
     this.#account.readyAt = this.#around.simulation.now
     if (lookMs !== undefined) void this.#sleep(lookMs).then(() => this.#look())
@@ -81,7 +79,7 @@ export class ObviousProgram {
   prepareEnd(): void {
     if (this.#habits.end === 'stop') return
     const stream = this.#stream
-    this.#askGoal = stream && stream.askCount + stream.waitingMessages().length
+    this.#around.ledger.handleSignal(this.#account)
     SIGNAL_STEPS.noteSignal(this.#lyre)
     this.#around.ledger.values.excuse(this.#account.simulated)
     void this.#lyre
@@ -136,15 +134,23 @@ export class ObviousProgram {
   }
 
   async #loop(): Promise<void> {
-    const stream = this.#lyre.events() as EventStream
+    const lyre = this.#lyre
+    const { ledger } = this.#around
+    const stream = lyre.events() as EventStream
+    const arrive = (): void => ledger.handleArrived(this.#account)
     this.#stream = stream
-    this.#lyre.once('stop', () => {
+    lyre.on('shout', arrive).on('whisper', arrive)
+    lyre.once('stop', () => {
       this.#stream = undefined
-      if (stream.askCount < (this.#askGoal ?? 0))
-        this.#around.ledger.handleLateEvent(this.#account, 'a message that waited at the signal')
+      lyre.off('shout', arrive).off('whisper', arrive)
+      ledger.checkLoopEnd(this.#account)
     })
 
-    for await (const event of stream) if ('content' in event) await this.#handle(event)
+    for await (const event of stream) {
+      const count = event.type === 'overrun' ? event.count : Number('content' in event)
+      if (this.#stream === stream) ledger.handleTaken(this.#account, count)
+      if ('content' in event) await this.#handle(event)
+    }
   }
 
   #look(): void {

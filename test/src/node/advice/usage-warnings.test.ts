@@ -52,23 +52,34 @@ async function whisperQuickly(simulation, from, to) {
 for (const [name, eventsMax, handle, expected] of [
   ['is too slow', 2, (simulation) => simulation.sleep(1_000), ['events-missed']],
   ['hangs', 2, () => new Promise(() => {}), ['events-missed']],
-  ['is slow, but catches up', 12, (simulation) => simulation.sleep(1_000), []],
   ['has ended', 5, () => 'break', []],
   ['was aborted', 5, (_, reading) => reading.abort(), []],
 ]) {
   t.test(`a loop over events() that ${name} causes ${expected[0] ?? 'no warning'}`, async (t) => {
-    const { simulation, lyre, bell, codes } = await begin(t, { limits: { eventsMax } })
-    await simulation.run(3_000)
-    const reading = new AbortController()
-    void (async () => {
-      for await (const _ of lyre.events({ signal: reading.signal })) {
-        if ((await handle(simulation, reading)) === 'break') break
-      }
-    })()
-
-    await whisperQuickly(simulation, bell, lyre)
+    const { codes } = await readWhispers(t, eventsMax, handle)
     t.strictSame(codes, expected)
   })
+}
+
+t.test('a loop over events() that is slow, but catches up, causes no warning', async (t) => {
+  const seen = await readWhispers(t, 12, (simulation) => simulation.sleep(1_000))
+  t.strictSame(seen, { codes: [], whisperCount: 10 })
+})
+
+async function readWhispers(t, eventsMax, handle) {
+  const { simulation, lyre, bell, codes } = await begin(t, { limits: { eventsMax } })
+  await simulation.run(3_000)
+  const reading = new AbortController()
+  let whisperCount = 0
+  void (async () => {
+    for await (const { type } of lyre.events({ signal: reading.signal })) {
+      if ((await handle(simulation, reading)) === 'break') break
+      if (type === 'whisper') whisperCount++
+    }
+  })()
+
+  await whisperQuickly(simulation, bell, lyre)
+  return { codes, whisperCount }
 }
 
 t.test('missed events are printed without a handler, and their count stays true', async (t) => {
