@@ -47,7 +47,7 @@ const PEERS = Array.from({ length: 7 }, (_, peer) => ({
 }))
 /** Only they get the reports of a program that is behind. */
 const LYRE_PEERS: readonly Peer[] = PEERS.slice(1, 3)
-const NEW = { up: false, stalled: false, heardSequence: 0, peer: undefined }
+const NEW = { up: false, hasSpoken: false, stalled: false, heardSequence: 0, peer: undefined }
 const CONTENT = [Uint8Array.of(1, 2, 3)]
 const WAITS = [0, 1, 50, 100, 250, 500, 1_000, 1_500, 3_000, 7_000, 30_000]
 const NEVER = Number.POSITIVE_INFINITY
@@ -64,6 +64,8 @@ type Connection = {
   up: boolean
   /** Whether written messages do not leave. */
   stalled: boolean
+  /** Whether a message has come over it. */
+  hasSpoken: boolean
   heardSequence: number
   peer: Peer | undefined
 }
@@ -155,6 +157,7 @@ class HarmonyTrial implements Trial {
   }
 
   #say(connection: Connection, message: ZreMessage): void {
+    connection.hasSpoken = true
     connection.heardSequence = message.sequence
     this.#input(connection, `${message.type} ${message.sequence} over ${connection.id}`)
     this.#harmony.handleMessage(connection.id, message, this.#now)
@@ -243,14 +246,7 @@ class HarmonyTrial implements Trial {
 
   #accept(peer: Peer | undefined, from: From = {}): Connection {
     const id = -++this.#acceptedCount
-    const connection: Connection = {
-      id,
-      endpoint: '',
-      up: false,
-      stalled: false,
-      heardSequence: 0,
-      peer,
-    }
+    const connection: Connection = { ...NEW, id, endpoint: '', peer }
     this.#connections.set(id, connection)
     this.#up(connection, peer, from)
     return connection
@@ -416,17 +412,13 @@ class HarmonyTrial implements Trial {
 
       case 'hold':
       case 'resume':
-        expect(id < 0 || this.#mayBeShared(id), 'who is held is accepted or shared')
+        expect(id < 0 || this.#connections.get(id)?.hasSpoken === true, 'who is held sends here')
         expect(this.#connections.has(id), 'who is held is open')
         break
 
       default:
         if ('peer' in effect) this.#grammar.hear(effect as PeerEvent)
     }
-  }
-
-  #mayBeShared(id: ConnectionId): boolean {
-    return LYRE_PEERS.some((peer) => peer === this.#connections.get(id)?.peer)
   }
 
   #check(): void {
