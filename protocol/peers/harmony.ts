@@ -1,7 +1,8 @@
 // The peer machine: one node's view of its peers and groups. Its inputs are events of connections
 // and the messages on them; its outputs are effects. It has no clock, no randomness and no socket:
 // the same inputs give the same effects. This file has the inputs, the commands of the application
-// and the outputs. The procedures in rules/ and sending/ decide, and peer-machine-state.ts has the state.
+// and the outputs. The procedures in rules/ and sending/ decide, and peer-machine-state.ts has the
+// state.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
@@ -440,7 +441,6 @@ export class Harmony {
   handleTimeout(now: number): void {
     const state = this.#begin(now)
     this.flow.handleTimeout(now)
-    this.#applyExitsAndEntries()
     if (state.now < state.wakeAt) return
     if (state.now >= state.sweepAt) sweep(state)
     for (const peer of state.probes.due(state.now)) handleNoAnswer(state, peer)

@@ -13,6 +13,8 @@ import { DeliveryConfirmations } from './delivery/delivery-confirmations.ts'
 import { LongQueues } from './delivery/long-queues.ts'
 import { MailboxLimiter } from './delivery/mailbox-limiter.ts'
 import { SlowPrograms } from './delivery/slow-programs.ts'
+import { SlowReaders } from './delivery/slow-readers.ts'
+import { Waits } from './delivery/waits.ts'
 import { ConnectionTable } from './dialling/connection-table.ts'
 import { DialScheduler } from './dialling/dial-scheduler.ts'
 import { DiscoveryProgress } from './dialling/discovery-progress.ts'
@@ -69,8 +71,10 @@ export class PeerMachineState {
   readonly groups: Groups
   readonly stalledSessions = new StalledSessions()
   readonly longQueues = new LongQueues(this.confirmations)
-  readonly slowPrograms = new SlowPrograms()
-  readonly circles = new Circles(this.slowPrograms)
+  readonly slowPrograms = new SlowPrograms(this)
+  readonly slowReaders = new SlowReaders()
+  readonly waits = new Waits()
+  readonly circles = new Circles(this.slowPrograms, this.waits)
   readonly mailboxLimiter: MailboxLimiter
   readonly probes = new ProbeTable()
   readonly refusals: RefusedEndpoints

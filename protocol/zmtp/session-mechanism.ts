@@ -18,20 +18,11 @@ import { decodeStallReport, encodeStallReport, type StallReport } from './stall-
 
 /** The property of READY that a session uses (zmtp.md 8.1). */
 export const SESSION_PROPERTY = 'X-Lyre-Contact'
-/** The property by which a side promises to report progress (zmtp.md 8.7). */
-const PROGRESS_PROPERTY = 'X-Lyre-Progress'
-/**
- * The property by which a side offers to answer requests for its heartbeat list (zmtp.md 9.1).
- */
-const HEARTBEAT_LIST_PROPERTY = 'X-Lyre-Roll'
-/**
- * The property by which a side offers to answer status requests, and reports a stalled session
- * (zmtp.md 10).
- */
+/** The property by which a side reports a stalled session (zmtp.md 10). */
 const STATUS_PROPERTY = 'X-Lyre-Status'
 /** The property by which a side says that its program gets no more messages (zmtp.md 11.2). */
 const STOPPING_PROPERTY = 'X-Lyre-Stopping'
-/** The property by which a side says that it takes shouts in pieces (links.md 9.1). */
+/** Without this property, Lyre 0.13 sends no shouts in pieces (links.md 9.1). */
 const PIECES_PROPERTY = 'X-Lyre-Pieces'
 /** The size of a token. */
 export const TOKEN_BYTES = 32
@@ -226,23 +217,20 @@ export class AcceptingMechanism implements Mechanism {
 }
 
 /** What the other side says about itself in its handshake. */
-export function notesOf(metadata: Metadata): SessionNotes & { readonly takesPieces: boolean } {
+export function notesOf(metadata: Metadata): SessionNotes {
   const status = metadata.get(STATUS_PROPERTY.toLowerCase())
   return {
     stall: status && decodeStallReport(status),
     isStopping: metadata.has(STOPPING_PROPERTY.toLowerCase()),
-    takesPieces: metadata.has(PIECES_PROPERTY.toLowerCase()),
   }
 }
 
 function propertiesOf(session: Uint8Array, notes: SessionNotes = {}): Map<string, Uint8Array> {
   const properties = new Map([
     [SESSION_PROPERTY, session],
-    [PROGRESS_PROPERTY, NO_BYTES],
-    [HEARTBEAT_LIST_PROPERTY, NO_BYTES],
     [PIECES_PROPERTY, NO_BYTES],
-    [STATUS_PROPERTY, encodeStallReport(notes.stall)],
   ])
+  if (notes.stall !== undefined) properties.set(STATUS_PROPERTY, encodeStallReport(notes.stall))
   return notes.isStopping ? properties.set(STOPPING_PROPERTY, NO_BYTES) : properties
 }
 

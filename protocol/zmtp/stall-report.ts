@@ -2,8 +2,6 @@
 // so it gets through where messages do not.
 // Spec: zmtp.md 10.
 
-import { NO_BYTES } from '../base/bytes.ts'
-
 /**
  * `stalls`: connections stay up but transfer nothing. `breaks`: they end in the middle of a
  * message.
@@ -21,8 +19,7 @@ const COUNT_BYTES = 8
 const CAUSES: readonly StallCause[] = ['stalls', 'breaks']
 
 /** The value of the property `X-Lyre-Status`. */
-export function encodeStallReport(claim: StallReport | undefined): Uint8Array {
-  if (claim === undefined) return NO_BYTES
+export function encodeStallReport(claim: StallReport): Uint8Array {
   const bytes = new Uint8Array(COUNT_BYTES + 1)
   new DataView(bytes.buffer).setBigUint64(0, BigInt(claim.count))
   bytes[COUNT_BYTES] = CAUSES.indexOf(claim.cause)

@@ -18,6 +18,7 @@ import { createCiphers, mix } from './ciphers.ts'
 import { ClockTimer, type VirtualClock } from './clock.ts'
 import { VirtualDatagramSocket } from './datagrams.ts'
 import { createFileSystem } from './disk/file-system.ts'
+import { afterPromises } from './event-loop-turn.ts'
 import { VirtualMulticastDnsSocket } from './mdns.ts'
 import type { Process, SimulatedMachine } from './network.ts'
 import type { Random } from './random.ts'
@@ -116,6 +117,7 @@ function createClock(process: Process): Required<Clock> {
     bootId: () => bytesToUuid(machine.random.fork(`boot ${boot}`).bytes(16)),
     timer: (callback) => new VirtualTimer(process, clock, callback),
     defer,
+    afterPromises,
     // Virtual time does not pass during a turn of the event loop, so waiting for a larger batch
     // gains nothing.
     gather: defer,

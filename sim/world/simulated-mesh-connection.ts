@@ -168,9 +168,7 @@ class SimulatedMeshConnection extends MeshConnection {
     const dialled = this.direction === 'dialled' ? ours : theirs
     const token = continues ? dialled.token : dialled.newToken
     const agreement =
-      token === undefined
-        ? undefined
-        : { continues, token, told, read, takesPieces: true, ...theirs.notes }
+      token === undefined ? undefined : { continues, token, told, read, ...theirs.notes }
     return { type: 'ready', uuid, agreement, claim }
   }
 

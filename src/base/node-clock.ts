@@ -49,7 +49,7 @@ export function msSince({ bootId, uptimeMs }: Stamp, clock: NodeClock): number {
   return Math.max(0, clock.uptime() - (bootId === clock.bootId() ? uptimeMs : 0))
 }
 
-type LentClock = Omit<Required<Clock>, 'gather'>
+type LentClock = Omit<Required<Clock>, 'gather' | 'afterPromises'>
 
 /** Wraps a host's clock, and supplies defaults if it lacks uptime() or bootId(). */
 export function clockOf(host: Host): LentClock {

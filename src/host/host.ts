@@ -117,6 +117,8 @@ export interface Clock {
   timer(callback: () => void): Timer
   /** Calls back soon, after everything that can be read now has been read. */
   defer(callback: () => void): void
+  /** Calls back in this turn, after the code that awaits the promises which can resolve now. */
+  afterPromises(callback: () => void): void
   /**
    * Like defer(), for work that is cheaper in batches. If calls follow each other closely, the
    * callback may be delayed for several event loop turns, as long as `amount` grows in each turn.

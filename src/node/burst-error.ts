@@ -1,4 +1,4 @@
 import { UsageError } from '../errors.ts'
 
-/** A program has sent more in a short time than a queue can hold. */
+/** A program has sent more in one turn of the event loop than a queue can hold. */
 export class BurstError extends UsageError {}

@@ -33,7 +33,7 @@ const SLOW_LOOP =
   'not get lost. If you no longer read the events, abort their signal'
 
 const STUCK =
-  'this program has handled none of its waiting messages for 30 s, so their senders no longer wait for it: give each wait in its listeners and in its loops over events() a time limit'
+  'this program has handled none of its waiting messages for 30 s, so only a sender without other recipients still waits for it, for up to 5 minutes: give each wait in its listeners and in its loops over events() a time limit'
 
 /** A handler of a message or value could switch on again what that of `stop` has switched off. */
 const WITHHELD_AFTER_STOP: ReadonlySet<string> = new Set(['whisper', 'shout', 'value'])
@@ -45,6 +45,7 @@ const { emit: emitToProgram } = EventEmitter.prototype
 export class Dispatcher {
   readonly held = new HeldEvents((event) => this.#deliver(event))
   readonly lateReaders: LateReaders
+  readonly warnings: Warnings
   readonly heardEvents: HeardEvents
   readonly watchedListeners: WatchedListeners
   /** Undefined until the first channel opens. */
@@ -53,7 +54,6 @@ export class Dispatcher {
   readonly #node: NodeContext
   readonly #driver: Driver
   readonly #observers: () => readonly (EventObserver | undefined)[]
-  readonly #warnings: Warnings
   readonly #backlogNode: BacklogNode
   readonly #streams = new Set<EventStream>()
 
@@ -87,7 +87,7 @@ export class Dispatcher {
         }),
       surface: (error) => this.surface(error),
     })
-    this.#warnings = new Warnings(lyre, node.problems)
+    this.warnings = new Warnings(lyre, node.problems)
     this.#backlogNode = {
       flow: node.harmony.flow,
       now: () => driver.now(),
@@ -139,8 +139,8 @@ export class Dispatcher {
 
   /** A reader of the program is stuck, or none is any more. */
   handleStuck(isStuck: boolean): void {
-    if (isStuck) this.#warnings.raise('events-unhandled', STUCK, { severity: 'warning' })
-    else this.#warnings.end('events-unhandled')
+    if (isStuck) this.warnings.raise('events-unhandled', STUCK, { severity: 'warning' })
+    else this.warnings.end('events-unhandled')
   }
 
   /** A warning that a library has emitted also reaches the streams and the log. */
@@ -246,7 +246,7 @@ export class Dispatcher {
   #takeError(error: unknown): boolean {
     if (!(error instanceof BurstError)) return false
     const text = `a listener has failed: ${error.message}`
-    this.#warnings.warn('burst-refused', text, { topic: '', error })
+    this.warnings.warn('burst-refused', text, { topic: '', error })
     return true
   }
 

@@ -380,8 +380,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Sends a message to one peer.
    * @param peer the peer, its uuid or its name.
-   * @returns 1 if the message was queued. 0 if the peer is not here, or if its queue exceeded a
-   *   limit such as `limits.queueBytesMax`; the peer then exits with cause `limit`.
+   * @returns 1 if the message was queued. 0 if the peer is not here, or if its queue has reached a
+   *   limit such as `limits.queueBytesMax`. The message is then refused, which is the problem
+   *   `burst-refused`. A peer that no longer confirms exits with cause `limit` instead.
    * @throws UsageError if no peer or several have that name, or if the content exceeds
    *   `limits.messageBytesMax` or `messageFramesMax`; also if the program sends a burst that the
    *   queue cannot hold, instead of awaiting drained().
@@ -394,7 +395,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Sends a message to all peers in a group. The node itself need not be in the group.
    * @returns the number of peers for which the message was queued. Peers that miss it because of
    *   the option `overflow` do not count, nor does an open dashboard. 0 if this device lacks the
-   *   right `shout` for the group, which is also the warning `forbidden`.
+   *   right `shout` for the group, which is also the warning `forbidden`. Also 0 if the message is
+   *   refused, because all members are congested and a queue is full.
    * @throws UsageError if the name of the group is wrong, or if the content exceeds a limit, as in
    *   whisper().
    */
@@ -762,7 +764,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Waits until congested() is false for the same options. Await this after every few messages of a
    * loop, so that no peer exceeds `limits.queueBytesMax` and is dropped. Also resolves if the peer
-   * exits or the node stops.
+   * exits or the node stops. Waits end one at a time, so send right after yours.
    * @param options `everyMember`: as for congested(). `timeoutMs`: how long to wait, in
    *   milliseconds. Default: forever.
    * @throws TimeoutError after `timeoutMs`; the signal's reason if it is aborted.

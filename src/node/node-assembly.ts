@@ -10,6 +10,7 @@ import { noteRead } from '../base/work-observer.ts'
 import type { Host, ProcessEnd } from '../host/host.ts'
 import { warnOfLongQueue, warnOfOverflow } from './advice/long-queue.ts'
 import { UnreadValues } from './advice/unread-values.ts'
+import { BurstGuard } from './burst-guard.ts'
 import { Channels } from './channels/channels.ts'
 import { createSendQueues } from './channels/send-queues.ts'
 import type { SendQueues } from './channels/slow-peers.ts'
@@ -116,9 +117,8 @@ export class NodeAssembly {
     })
     const reunion = new Reunion(context, driver)
     this.congestion = new Congestion(context, driver)
-    const sender = new Sender(lyre, context, driver, this.congestion, reunion, () =>
-      this.openValues(),
-    )
+    const guard = new BurstGuard(context, events.warnings)
+    const sender = new Sender(lyre, context, driver, guard, reunion, () => this.openValues())
     this.core = { ...context, parts, driver, events, sender }
     this.statusReporter = this.#createStatusReporter()
 

@@ -15,8 +15,8 @@ import { refuseUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import { warnOfDates } from './advice/dates.ts'
 import { warnOfWildcard } from './advice/group-wildcards.ts'
+import type { BurstGuard } from './burst-guard.ts'
 import type { Channels, SendOptions } from './channels/channels.ts'
-import type { Congestion } from './congestion.ts'
 import { ContentCopies } from './content-copies.ts'
 import type { Driver } from './driver.ts'
 import { LATE_WORK } from './events/library-listeners.ts'
@@ -40,7 +40,7 @@ export class Sender {
   readonly copies: ContentCopies | undefined
   readonly #lyre: PublicNode
   readonly #node: NodeContext
-  readonly #congestion: Congestion
+  readonly #guard: BurstGuard
   readonly #openValues: () => Values
   readonly #harmony: Harmony
   readonly #driver: Driver
@@ -54,7 +54,7 @@ export class Sender {
     lyre: PublicNode,
     node: NodeContext,
     driver: Driver,
-    congestion: Congestion,
+    guard: BurstGuard,
     reunion: Reunion,
     openValues: () => Values,
   ) {
@@ -62,7 +62,7 @@ export class Sender {
     this.#node = node
     this.#harmony = node.harmony
     this.#driver = driver
-    this.#congestion = congestion
+    this.#guard = guard
     this.reunion = reunion
     this.#openValues = openValues
     this.#messages = node.harmony.liveMessages
@@ -204,7 +204,7 @@ export class Sender {
     how: SendOptions,
   ): number {
     const { hooks } = this.#node
-    const congestion = this.#congestion
+    const guard = this.#guard
     const harmony = this.#harmony
     const messages = this.#messages
     const { content, library } = how
@@ -216,7 +216,7 @@ export class Sender {
     const wasIdle = messages.waiting === 0
     if (isTracked) {
       this.hasProgramSent = true
-      if (!wasIdle) congestion.checkBurst(frames, uuid, group)
+      if (!wasIdle && !guard.admit(frames, uuid, group, now)) return 0
       harmony.flow.handleSent(frames)
     }
     if (copies?.isNeededBefore(frames)) {
@@ -237,7 +237,7 @@ export class Sender {
 
     if (isTracked && messages.waiting + messages.dropped + messages.lost > unsentCount) {
       copies?.afterQueueing(frames as Uint8Array[], content)
-      if (wasIdle) congestion.handleFirstWaiting()
+      if (wasIdle) guard.handleFirstWaiting()
     }
     if (!harmony.idle) this.#driver.run()
     return count

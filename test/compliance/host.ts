@@ -178,6 +178,16 @@ async function clock(t: Test, { host }: HostUnderTest): Promise<void> {
     t.same(heard.items, [0, 1, 2])
   })
 
+  t.test('afterPromises() comes after a chain of promises, and in the same turn', async (t) => {
+    const heard = new Heard<string>()
+    clock.defer(() => heard.add('deferred'))
+    clock.afterPromises(() => heard.add('after'))
+    for (let count = 0; count < 100; count++) await Promise.resolve()
+    heard.add('chain')
+    await heard.next('the next turn', (item) => item === 'deferred')
+    t.same(heard.items, ['chain', 'after', 'deferred'])
+  })
+
   t.test('deferred functions run later, once and in order', async (t) => {
     const heard = new Heard<string>()
     clock.defer(() => heard.add('first'))

@@ -281,6 +281,10 @@ t.test('several peers that do not read share one limit', async (t) => {
 
   const [, ...sleepers] = others
   for (const sleeper of sleepers) sleeper.kill('SIGSTOP')
+  // Messages to a peer that still seems to confirm would be refused.
+  await eventually('the stopped peers are evasive', () =>
+    ['carol', 'dave', 'erin'].every((name) => alice.story.includes(`evasive ${name}`)),
+  )
   const uuids = lyre.peers().map(({ uuid }) => uuid)
   const bob = lyre.peersByName('bob')[0]?.uuid ?? ''
   const exits = () => alice.heard.items.filter(({ type }) => type === 'exit')

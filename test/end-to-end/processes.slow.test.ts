@@ -90,6 +90,7 @@ t.test('a suspended process does not exit because of a forged goodbye', async (t
 t.test('a suspended process exits when too much waits for it', async (t) => {
   const { alice, bob, uuid } = await aliceAndBob(t, { limits: { queueBytesMax: 2 ** 20 } })
   bob.kill('SIGSTOP')
+  await alice.next('evasive', 'bob')
   const content = new Uint8Array(2 ** 18)
   let count = 0
   while ((await sendPastBurst(() => alice.lyre.whisper(uuid, content))) === 1) {

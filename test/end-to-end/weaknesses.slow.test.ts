@@ -162,6 +162,7 @@ t.test('W19: a peer that does not read gets whole messages in order', async (t) 
   const { uuid, name, inbox, inboxSocket } = await enter(t, alice, { index: 1 })
 
   inboxSocket.pause()
+  await alice.next('evasive', name)
   const body = pattern(40_000)
   let sentCount = 0
   const send = () => alice.lyre.whisper(uuid, [String(sentCount), body, 'end'])

@@ -1,15 +1,15 @@
 import { setImmediate as turn } from 'node:timers/promises'
 
 /**
- * Sends to a peer that has just stopped reading. Until the node can see that, a full queue counts
- * as a burst, so this tries again.
+ * Sends to a peer that has stopped reading. A queue that fills in one turn counts as a burst, so
+ * this tries again in the next one.
  */
 export async function sendPastBurst(send: () => number): Promise<number> {
   for (;;) {
     try {
       return send()
     } catch (error) {
-      if (!/in a short time/.test(String(error))) throw error
+      if (!/at once than its queue/.test(String(error))) throw error
       await turn()
     }
   }

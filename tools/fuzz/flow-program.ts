@@ -1,11 +1,14 @@
 /** The readers and waits of a program, for the trial of Harmony. */
 
-import type { Question, Wait } from '../../protocol/peers/delivery/circles.ts'
+import type { Question, Wait } from '../../protocol/peers/delivery/waits.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Random } from './random.ts'
 import { expect } from './trial.ts'
 
-const READERS = [{ isConcurrent: false }, { isConcurrent: true }]
+const READERS = [
+  { isConcurrent: false, bytes: 0 },
+  { isConcurrent: true, bytes: 20_000_000 },
+]
 const CONTENT = [new Uint8Array(3_000_000)]
 
 export class FlowProgram {
@@ -74,10 +77,9 @@ export class FlowProgram {
 
   #endWaits(now: number): void {
     const { flow } = this.#harmony
-    for (const wait of this.#waits) {
-      if (!flow.tryWait(wait, now)) continue
-      this.#waits.delete(wait)
-      flow.endWait(wait)
+    for (let wait = flow.endNextWait(now); wait; wait = flow.endNextWait(now)) {
+      expect(this.#waits.delete(wait), 'a wait ends once')
+      expect(flow.waitReason(wait, now) === undefined, 'a wait ends only without a reason')
       flow.handleSent(CONTENT)
     }
   }

@@ -6,32 +6,18 @@
 import { NEVER } from '../../base/time.ts'
 import type { Frames } from '../../zre/zre.ts'
 import { sizeOf } from './mailbox-limiter.ts'
-import type { Reader, Receivers, SlowPrograms } from './slow-programs.ts'
+import type { SlowPrograms } from './slow-programs.ts'
+import type { Reader } from './slow-readers.ts'
+import type { Question, Receivers, Wait, Waits } from './waits.ts'
 
 /** A reader stands still if it needs this much longer than for its slowest message. */
 const STANDSTILL_MS = 1_000
-/** In one standstill, the program may send this much without a pause between the turns. */
+/** In one standstill, each loop may send this much without a pause between its turns. */
 const ALLOWANCE_BYTES = 8_388_608
 /** A small message takes more memory at its receiver than its content does. */
 const MESSAGE_BYTES = 1_024
 /** A program that has not asked congested() again for this long no longer waits. */
 const POLL_GAP_MS = 2_000
-
-/** What a program asks before it sends more. */
-export interface Question extends Receivers {
-  /** Whether peers that do not answer count although their queues have room. */
-  readonly everyMember?: boolean | undefined
-  /** Whether the peers of a circle count as if they were not behind. */
-  readonly pastCircle?: boolean
-}
-
-/** One call of drained(), or a series of calls of congested(). */
-export interface Wait extends Question {
-  readonly beganAt: number
-  /** The bytes that its loop has sent in its turns of this standstill. */
-  turnBytes: number
-  pastCircle: boolean
-}
 
 /** A program that has found a long queue, and may ask again instead of calling drained(). */
 interface Poll extends Receivers {
@@ -43,44 +29,62 @@ interface Poll extends Receivers {
 /** The progress of a reader that is behind. */
 interface Pace {
   tookAt: number
+  /** The same, or when an async listener last got a message. */
+  busySince: number
   /** The longest time that it has needed for a message without the end of a wait. */
   slowestMs: number
+  /** The waits with lower numbers began before `tookAt`. */
+  firstWaitNumber: number
   /** The waits that were let through since `tookAt`. */
   passCount: number
   /** The most waits that were let through for one message. */
   passesNeeded: number
 }
 
-export type Standstill =
-  | { readonly is: 'moving' }
-  | { readonly is: 'standing'; readonly waits: Wait[] }
-  /** Waits were let through, and the reader has still taken nothing. `held` have not ended. */
-  | { readonly is: 'passed'; readonly waits: Wait[]; readonly held: Wait[] }
+const NO_PACE = { slowestMs: 0, firstWaitNumber: 0, passCount: 0, passesNeeded: 0 }
+
+/** The turns of one standstill. */
+interface Turns {
+  /** The waits that have yet to get their turn. */
+  due: Wait[]
+  /** What the loop that has its turn has sent in this standstill. */
+  bytes: number
+}
 
 export class Circles {
   readonly #slowPrograms: SlowPrograms
+  readonly #waits: Waits
   readonly #readers = new Map<Reader, Pace>()
-  /** The oldest first. */
-  readonly #waits = new Set<Wait>()
   readonly #polls = new Map<string, Poll>()
+  /** Undefined while the readers move, or no wait is for a circle. */
+  #turns: Turns | undefined
+  #nextTurnsAt = -NEVER
   #checkAt = NEVER
   /** Whether a wait has ended, and neither a new one has begun nor a reader has gone on since. */
   #hasWaitEnded = false
-  /** The waits that have yet to get their turn in this standstill. */
-  #due: Wait[] = []
-  #nextTurnsAt = -NEVER
-  /** While some is left, a new wait gets its turn too. Undefined before the first turns. */
-  #allowanceBytes: number | undefined
-  /** The `turnBytes` of the loop that has its turn. */
-  #turnBytes = 0
 
-  constructor(slowPrograms: SlowPrograms) {
+  constructor(slowPrograms: SlowPrograms, waits: Waits) {
     this.#slowPrograms = slowPrograms
+    this.#waits = waits
   }
 
-  addReader(reader: Reader, now: number): void {
-    this.#readers.set(reader, { tookAt: now, slowestMs: 0, passCount: 0, passesNeeded: 0 })
-    this.#arm(now)
+  // Readers.
+
+  /** A message has come for a reader that is behind, or that falls behind with it. */
+  handleMessage(reader: Reader, now: number): void {
+    const pace = this.#paceOf(reader, now)
+    if (reader.isConcurrent) pace.busySince = now
+  }
+
+  handleProgress(reader: Reader, now: number): void {
+    const pace = this.#paceOf(reader, now)
+    if (!this.#hasWaitEnded) pace.slowestMs = Math.max(pace.slowestMs, now - pace.busySince)
+    pace.tookAt = now
+    pace.busySince = now
+    pace.firstWaitNumber = this.#waits.begunCount
+    pace.passesNeeded = Math.max(pace.passesNeeded, pace.passCount)
+    pace.passCount = 0
+    this.#handleMove()
   }
 
   removeReader(reader: Reader): void {
@@ -89,46 +93,56 @@ export class Circles {
     this.#handleMove()
   }
 
-  handleProgress(reader: Reader, now: number): void {
-    const pace = this.#readers.get(reader) as Pace
-    if (!this.#hasWaitEnded) pace.slowestMs = Math.max(pace.slowestMs, now - pace.tookAt)
-    pace.tookAt = now
-    // It grows in steps, because the passes of one standstill may have gone to another loop.
-    const passCount = Math.min(pace.passCount, 2 * pace.passesNeeded + 2)
-    pace.passesNeeded = Math.max(pace.passesNeeded, passCount)
-    pace.passCount = 0
-    this.#handleMove()
+  #paceOf(reader: Reader, now: number): Pace {
+    const pace = this.#readers.get(reader) ?? { ...NO_PACE, tookAt: now, busySince: now }
+    this.#readers.set(reader, pace)
+    return pace
   }
 
-  /** Call endWait() when the wait has ended. Another wait may be let through. */
-  beginWait({ uuid, group, everyMember }: Question, now: number): Wait {
-    const wait = { uuid, group, everyMember, beganAt: now, turnBytes: 0, pastCircle: false }
-    this.#waits.add(wait)
+  #handleMove(): void {
+    this.#hasWaitEnded = false
+    this.#turns = undefined
+  }
+
+  // Waits.
+
+  /** Call endWait() when the wait has ended. This one or another may be let through. */
+  beginWait(question: Question, isPoll: boolean, now: number): Wait {
+    const wait = this.#waits.begin(question, isPoll, now)
     this.#hasWaitEnded = false
     if (this.#readers.size === 0) return wait
 
-    const hasPass = [...this.#readers.values()].some((one) => one.passCount < one.passesNeeded)
+    const turns = this.#turns
     const isInCircle = this.#slowPrograms.isInCircle(wait)
-    if (hasPass && isInCircle) this.#letPass([wait])
-    else {
+    if (turns !== undefined) {
       // The last wait that had its turn is back. It has not held the reader up, or the reader sends
       // several messages for one.
-      if (isInCircle && this.#allowanceBytes) {
-        // A flood of large messages must not use up the allowance before the reader has finished.
-        wait.turnBytes = this.#turnBytes
-        this.#due.push(wait)
-        this.#due.sort((one, other) => one.turnBytes - other.turnBytes)
-      }
-      this.#letPass(this.#due.splice(0, 1))
-    }
-    if (this.#waits.size === 1) this.#arm(now)
+      wait.turnBytes = turns.bytes
+      if (isInCircle && turns.bytes < ALLOWANCE_BYTES) turns.due.push(wait)
+      this.#giveTurns(turns, 1)
+    } else if (isInCircle && [...this.#readers.values()].some(hasPass)) this.#letPass([wait])
+    this.#checkAt = Math.min(this.#checkAt, this.#nextCheckAt(now))
     return wait
   }
 
   endWait(wait: Wait): void {
-    this.#waits.delete(wait)
-    this.#hasWaitEnded = true
-    if (this.#waits.size === 0) this.#checkAt = NEVER
+    if (this.#waits.end(wait)) this.#hasWaitEnded = true
+  }
+
+  /** Call it for each message of the program. */
+  handleSent(content: Frames): void {
+    if (this.#turns !== undefined) this.#turns.bytes += sizeOf(content) + MESSAGE_BYTES
+  }
+
+  /** Whether a wait has lasted longer than any in a circle does. */
+  hasLongWait(now: number): boolean {
+    return this.#waits.firsts().some(({ beganAt }) => now - beganAt > 2 * STANDSTILL_MS)
+  }
+
+  // Programs that poll.
+
+  get hasPolls(): boolean {
+    return this.#polls.size > 0
   }
 
   /**
@@ -145,16 +159,13 @@ export class Circles {
       return undefined
     }
     poll.askedAt = now
-    poll.wait ??= this.beginWait(question, now)
+    poll.wait ??= this.beginWait(question, true, now)
     return poll.wait
-  }
-
-  get hasPolls(): boolean {
-    return this.#polls.size > 0
   }
 
   /** The program may send again, or waits in drained(). */
   endPoll({ uuid, group }: Receivers): void {
+    if (this.#polls.size === 0) return
     const wait = this.#polls.get(`${uuid} ${group}`)?.wait
     this.#polls.delete(`${uuid} ${group}`)
     if (wait !== undefined) this.endWait(wait)
@@ -164,74 +175,67 @@ export class Circles {
     for (const poll of this.#polls.values()) if (poll.askedAt < at) this.endPoll(poll)
   }
 
-  /** Call it for each message of the program. */
-  handleSent(content: Frames): void {
-    if (!this.#allowanceBytes) return
-    const bytes = sizeOf(content) + MESSAGE_BYTES
-    this.#turnBytes += bytes
-    this.#allowanceBytes = Math.max(0, this.#allowanceBytes - bytes)
+  // Standstills.
+
+  isStanding(now: number): boolean {
+    return [...this.#readers.values()].some((pace) => now >= standstillAt(pace))
   }
 
-  /** Whether a wait has lasted longer than any in a circle does. */
-  hasLongWait(now: number): boolean {
-    const [oldest] = this.#waits
-    return oldest !== undefined && now - oldest.beganAt > 2 * STANDSTILL_MS
-  }
-
-  standstill(now: number): Standstill {
+  /** Gives the waits for a circle their turns, once a second while a reader stands still. */
+  check(now: number): void {
     this.#endPollsBefore(now - POLL_GAP_MS)
-    const standing = [...this.#readers.values()].filter((pace) => now >= standstillAt(pace))
-    if (standing.length === 0) return { is: 'moving' }
-
-    const waits = [...this.#waits]
-    if (standing.some(({ passCount }) => passCount === 0)) return { is: 'standing', waits }
-    return { is: 'passed', waits, held: waits.filter(({ pastCircle }) => pastCircle) }
+    if (now >= this.#nextTurnsAt && this.isStanding(now)) this.#beginTurns(now)
+    this.#checkAt = this.#nextCheckAt(now)
   }
 
-  /** Gives the waits of a standstill their turns, once a second. */
-  giveTurns(standstill: Standstill, now: number): void {
-    const waits = standstill.is === 'moving' ? [] : standstill.waits
-    const inCircle = waits.filter((wait) => !wait.pastCircle && this.#slowPrograms.isInCircle(wait))
-    if (inCircle.length > 0 && now >= this.#nextTurnsAt) {
-      this.#nextTurnsAt = now + STANDSTILL_MS
-      this.#due = inCircle
-      for (const wait of inCircle) wait.turnBytes = 0
-      this.#allowanceBytes ??= ALLOWANCE_BYTES
-      const isConcurrent = [...this.#readers].some(
-        ([reader, pace]) => reader.isConcurrent && now >= standstillAt(pace),
-      )
-      this.#letPass(this.#due.splice(0, isConcurrent ? inCircle.length : 1))
-    }
-    this.#arm(now)
-  }
-
-  /** When to call giveTurns(). It may be early, because progress does not move it. */
+  /** When to call check(). It may be early, because progress does not move it. */
   pollTimeout(): number {
     return this.#checkAt
   }
 
-  #handleMove(): void {
-    this.#hasWaitEnded = false
-    this.#due = []
-    this.#allowanceBytes = undefined
+  #beginTurns(now: number): void {
+    const all = [...this.#waits.all]
+    const due = all.filter((wait) => !wait.pastCircle && this.#slowPrograms.isInCircle(wait))
+    if (due.length === 0) return
+
+    const standing = [...this.#readers].filter(([, pace]) => now >= standstillAt(pace))
+    const isConcurrent = standing.some(([reader]) => reader.isConcurrent)
+    let first = due
+    if (this.#turns === undefined) {
+      // The wait of a loop has begun since it took its message, and is most likely the newest one.
+      // Older ones hold it up only if it awaits another task, so they get less, and later.
+      const isNew = ({ number }: Wait): boolean =>
+        isConcurrent || standing.some(([, pace]) => number >= pace.firstWaitNumber)
+      const usedBytes = all.some(isNew) ? ALLOWANCE_BYTES : 0
+      for (const wait of all) wait.turnBytes = isNew(wait) ? 0 : usedBytes
+      if (!isConcurrent) first = due.filter(isNew).reverse()
+    }
+
+    this.#turns = { due: first, bytes: 0 }
+    this.#nextTurnsAt = now + STANDSTILL_MS
+    this.#giveTurns(this.#turns, isConcurrent ? due.length : 1)
+  }
+
+  #giveTurns(turns: Turns, count: number): void {
+    const waits = turns.due.splice(0, count)
+    turns.bytes = waits.at(-1)?.turnBytes ?? turns.bytes
+    if (waits.length > 0) this.#letPass(waits)
   }
 
   #letPass(waits: readonly Wait[]): void {
-    if (waits.length === 0) return
-    for (const wait of waits) {
-      wait.pastCircle = true
-      this.#turnBytes = wait.turnBytes
-    }
+    for (const wait of waits) this.#waits.letPass(wait)
     for (const pace of this.#readers.values()) pace.passCount++
   }
 
-  #arm(now: number): void {
-    const isIdle = this.#waits.size === 0 || this.#readers.size === 0
-    const times = [...[...this.#readers.values()].map(standstillAt), this.#nextTurnsAt]
-    this.#checkAt = isIdle
-      ? NEVER
-      : Math.min(now + STANDSTILL_MS, ...times.filter((at) => at > now))
+  #nextCheckAt(now: number): number {
+    if (this.#waits.all.size === 0 || this.#readers.size === 0) return NEVER
+    const times = [...Array.from(this.#readers.values(), standstillAt), this.#nextTurnsAt]
+    return Math.min(now + STANDSTILL_MS, ...times.filter((at) => at > now))
   }
+}
+
+function hasPass({ passCount, passesNeeded }: Pace): boolean {
+  return passCount < passesNeeded
 }
 
 function standstillAt({ tookAt, slowestMs }: Pace): number {

@@ -115,7 +115,9 @@ export class MailboxLimiter {
    */
   relieve(mailbox: Mailbox, group: string): 'room' | 'dropped' | 'refused' {
     const totalBytesMax = this.#limits.queueTotalBytesMax * POLICY_SHARE
-    if (!mailbox.full(POLICY_SHARE) && this.#counts.waitingBytes <= totalBytesMax) return 'room'
+    const hasRoom = !mailbox.full(POLICY_SHARE) && this.#counts.waitingBytes <= totalBytesMax
+    // Such a group could keep a refusing mailbox from ever becoming empty.
+    if (hasRoom && !mailbox.isRefusing) return 'room'
     if (this.#policies.get(group) === 'drop-oldest' && mailbox.dropOldest(group)) return 'dropped'
     mailbox.refuse()
     return 'refused'

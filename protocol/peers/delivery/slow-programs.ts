@@ -1,29 +1,23 @@
-// Whose programs are behind with the messages that they have received: those of peers, and our own.
-// A report lasts no longer than its session, but a reader outlives sessions.
+// The peers whose programs are behind with the messages that they have received, and the peers that
+// know this of our program. Both last no longer than a session.
 // Spec: links.md 8.
 
 import type { Uuid } from '../../base/bytes.ts'
-import { NEVER } from '../../base/time.ts'
+import { isVisitor } from '../../zre/zre.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
+import { type Level, PATIENCE_MS } from './slow-readers.ts'
+import type { Question } from './waits.ts'
 
-const STUCK_MS = 30_000
-
-/** The peer `uuid`, or else the members of `group`, or else all peers. */
-export interface Receivers {
-  readonly uuid?: Uuid | undefined
-  readonly group?: string | undefined
-}
-
-/** A reader of the program: a loop over events(), or all async listeners together. */
-export interface Reader {
-  /** Whether it handles all its messages at the same time, as async listeners do. */
-  readonly isConcurrent: boolean
-}
+/** Backlogs that differ by no more than this count as equally long. */
+const LOAD_SLACK_MIB = 8
 
 /** What a peer that is behind has said. */
 export interface BehindReport {
-  /** The nodes that its program waits for, directly or through others. Undefined from 0.12. */
-  awaited: readonly Uuid[] | undefined
+  readonly isStuck: boolean
+  /** The nodes that its program waits for, directly or through others. */
+  readonly awaited: readonly Uuid[]
+  /** Its backlog for each of its senders. */
+  readonly loadMib: number
   /** Whether it has named this node since our own program has been behind. */
   isInCircle: boolean
   /** Whether it has been told that our program waits for it. */
@@ -40,46 +34,71 @@ export interface ToldSender {
   isWaiting: boolean
 }
 
+interface Surroundings {
+  readonly peers: ReadonlyMap<Uuid, PeerRecord>
+  readonly now: number
+}
+
 export class SlowPrograms {
   readonly behind = new Map<PeerRecord, BehindReport>()
   readonly told = new Map<PeerRecord, ToldSender>()
+  /** What our own report says. */
+  level: Level = 'caught-up'
   /** The nodes that our own report names. */
   awaited: readonly Uuid[] = []
-  /** The readers that slow their senders, each with the time of its last sign of work. */
-  readonly readers = new Map<Reader, number>()
-  /** The readers that handle nothing, and so no longer slow anybody. */
-  readonly stuckReaders = new Set<Reader>()
+  /** The backlog for each sender that our own report gives. */
+  loadMib = 0
+  readonly #around: Surroundings
 
-  /** Whether our program has to wait for a peer. */
-  slowsDown(peer: PeerRecord, pastCircle = false): boolean {
+  constructor(around: Surroundings) {
+    this.#around = around
+  }
+
+  /** Whether the program of a peer holds ours up. */
+  slowsDown(peer: PeerRecord, question?: Question): boolean {
     if (this.behind.size === 0) return false
     const report = this.behind.get(peer)
-    return report !== undefined && !(report.isInCircle && pastCircle)
+    if (report === undefined || (question?.pastCircle && this.#mayPass(report))) return false
+    return !report.isStuck || !this.#sendsToOthers(peer, question?.group)
   }
 
-  behindAmong({ uuid, group }: Receivers): PeerRecord[] {
-    return [...this.behind.keys()].filter((peer) => {
+  /** The peers whose programs hold a wait up, with their reports. */
+  holding(question: Question): [PeerRecord, BehindReport][] {
+    const { uuid, group } = question
+    const isAmong = (peer: PeerRecord): boolean => {
       if (uuid !== undefined) return peer.uuid === uuid
       return !peer.isObserver && (group === undefined || peer.groups.has(group))
-    })
+    }
+    return [...this.behind].filter(([peer]) => isAmong(peer) && this.slowsDown(peer, question))
   }
 
-  /** Whether one of these peers is known to wait for this node. */
-  isInCircle(receivers: Receivers): boolean {
-    return this.behindAmong(receivers).some((peer) => this.behind.get(peer)?.isInCircle)
-  }
-
-  /** The readers that have shown no sign of work for too long. */
-  overdueReaders(now: number): Reader[] {
-    return [...this.readers].flatMap(([reader, at]) => (now >= at + STUCK_MS ? reader : []))
-  }
-
-  pollTimeout(): number {
-    return this.readers.size === 0 ? NEVER : Math.min(...this.readers.values()) + STUCK_MS
+  /** Whether a peer that holds a wait up is known to wait for this node. */
+  isInCircle(question: Question): boolean {
+    return this.holding(question).some(([, report]) => report.isInCircle)
   }
 
   remove(peer: PeerRecord): void {
     this.behind.delete(peer)
     this.told.delete(peer)
+  }
+
+  /**
+   * Messages pass a circle only towards a backlog that is not much longer than our own. So a slow
+   * program gets no more than a fast one, and the program with the longest backlog always goes on.
+   */
+  #mayPass({ isInCircle, loadMib }: BehindReport): boolean {
+    return isInCircle && loadMib <= this.loadMib + LOAD_SLACK_MIB
+  }
+
+  /** Whether a wait for a stuck peer may keep messages from another one (links.md 8.7). */
+  #sendsToOthers(stuck: PeerRecord, group: string | undefined): boolean {
+    const since = Math.max(stuck.firstSentAt, this.#around.now - PATIENCE_MS)
+    for (const peer of this.#around.peers.values()) {
+      const isRecipient =
+        peer.lastSentAt >= since || (group !== undefined && peer.groups.has(group))
+      if (isRecipient && peer.present && !this.behind.get(peer)?.isStuck && !isVisitor(peer))
+        return true
+    }
+    return false
   }
 }

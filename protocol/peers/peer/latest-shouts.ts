@@ -33,6 +33,7 @@ interface Begun<Message> {
 
 export class LatestShouts<Message extends HeldMessage> {
   readonly #counts: Counts
+  /** The group that has waited longest comes first. */
   readonly #byGroup = new Map<string, Message>()
   /** By group, the share of recent shouts that have replaced a waiting one. */
   readonly #replacedShares = new Map<string, number>()
@@ -86,8 +87,18 @@ export class LatestShouts<Message extends HeldMessage> {
     return entries.map(([group]) => group)
   }
 
-  /** No other shout of the group may wait. */
+  /** The group that has waited longest, among those whose shout passes a test. */
+  longestWaiting(test: (bytes: number) => boolean): string | undefined {
+    return [...this.#byGroup].find(([, { bytes }]) => test(bytes))?.[0]
+  }
+
+  /** It drops a waiting shout of the group, and takes its place in the order. */
   add(group: string, message: Message): void {
+    const replaced = this.#byGroup.get(group)
+    if (replaced !== undefined) {
+      this.#release(replaced)
+      this.#counts.dropped++
+    }
     this.#byGroup.set(group, message)
     this.#bytes += message.bytes
     this.#counts.sent++

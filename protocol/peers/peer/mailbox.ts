@@ -43,8 +43,6 @@ export interface ResendableMessages {
 export interface NetworkPath {
   /** Whether it is known to be fast: within one machine, or simulated without a bandwidth. */
   readonly isUnlimited: boolean
-  /** Whether the peer can put a shout together from pieces. */
-  readonly takesPieces: boolean
 }
 
 /**
@@ -272,6 +270,15 @@ export class Mailbox {
     return this.#queue.isCongested
   }
 
+  /** Whether the mailbox takes no message of the program until it is empty (harmony.md 7.17). */
+  get isRefusing(): boolean {
+    return this.#queue.isRefusing
+  }
+
+  beginRefusing(): void {
+    this.#queue.beginRefusing()
+  }
+
   /**
    * Bytes that count toward the limit. The largest message does not count, so that each legal
    * message can be sent.
@@ -313,10 +320,7 @@ export class Mailbox {
     return this.#queue.replyCount < REPLIES_MAX / 2
   }
 
-  /**
-   * Holds a `keep-latest` shout outside the queue, where a newer one can replace it. The caller
-   * first drops any shout that is held for this group.
-   */
+  /** Holds a `keep-latest` shout outside the queue, where it replaces that of its group. */
   keepLatest(group: string, message: QueuedMessage): void {
     this.latest ??= new LatestShouts(this.#counts)
     this.latest.add(group, message)

@@ -46,6 +46,8 @@ export class MessageQueue {
   largestBytes = 0
   /** True from when the queue exceeds its share of the limits until it has been emptied. */
   isCongested = false
+  /** True from when the queue refuses a message of the program until it has been emptied. */
+  isRefusing = false
   readonly limits: MailboxLimits
   readonly #counts: MessageCounts
   readonly #inFlight: BytesInFlight
@@ -107,9 +109,7 @@ export class MessageQueue {
       if (isContent(message)) this.#counts.sent--
     }
 
-    this.#compact()
-    this.largestBytes = 0
-    this.isCongested = false
+    this.#handleEmpty()
     return undefined
   }
 
@@ -152,10 +152,19 @@ export class MessageQueue {
     const { contentCount } = this
     for (const message of this.#messages) if (message !== undefined) this.#release(message)
     this.#counts.lost += contentCount
+    this.#handleEmpty()
+    return contentCount
+  }
+
+  beginRefusing(): void {
+    this.isRefusing = true
+  }
+
+  #handleEmpty(): void {
     this.#compact()
     this.largestBytes = 0
     this.isCongested = false
-    return contentCount
+    this.isRefusing = false
   }
 
   #addGap(): void {

@@ -154,6 +154,10 @@ export class PeerRecord {
   hasSearched = false
   /** Its messages that our program has not got, because this node stops (harmony.md 6.13). */
   unhandledCount = 0
+  /** When our program sent its first message to the peer. */
+  firstSentAt = -NEVER
+  /** When it sent its last one. */
+  lastSentAt = -NEVER
   /** Undefined until it sends a shout in pieces. */
   assembler: ShoutAssembler | undefined = undefined
   /** Why it cannot be reached, if a reason is known. */
@@ -253,6 +257,12 @@ export class PeerRecord {
     if (this.session === 'entered') return this.liveness.state
     if (this.session === 'hello-sent' && this.isUp) return 'greeted'
     return this.outbound.state === 'dialling' ? 'dialling' : 'discovered'
+  }
+
+  /** Our program sends the peer a message. */
+  handleProgramSend({ now }: { readonly now: number }): void {
+    if (this.firstSentAt === -NEVER) this.firstSentAt = now
+    this.lastSentAt = now
   }
 
   /** The snapshot that the application gets. */

@@ -33,8 +33,6 @@ export interface SessionOffer extends SessionNotes {
   readonly told: number
   /** How many of our messages the peer had received at the time of the handshake. */
   readonly read: number
-  /** Whether the peer takes shouts in pieces. */
-  readonly takesPieces?: boolean
   /**
    * For a connection that the peer dialled: proves later that another connection comes from the
    * same peer.

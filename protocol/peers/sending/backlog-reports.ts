@@ -2,17 +2,21 @@
 // they wait for each other.
 // Spec: links.md 8.
 
-import { fromHex, toHex, type Uuid } from '../../base/bytes.ts'
+import { fromHex, NO_BYTES, toHex, type Uuid } from '../../base/bytes.ts'
 import { BEHIND_GROUP, WAITING_GROUP } from '../../channels/channels.ts'
 import type { Frames } from '../../zre/zre.ts'
-import type { Standstill, Wait } from '../delivery/circles.ts'
-import type { BehindReport } from '../delivery/slow-programs.ts'
+import type { Level } from '../delivery/slow-readers.ts'
+import type { Question } from '../delivery/waits.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { sendLatest } from './keep-latest.ts'
 import { post, sendZrePing } from './outgoing-messages.ts'
 
+/** By the first byte of a report. */
+const LEVELS: readonly Level[] = ['caught-up', 'behind', 'stuck']
 const UUID_BYTES = 16
+const MIB = 1_048_576
+const LOAD_STEP_MIB = 4
 /** A report names at most this many nodes. */
 const AWAITED_MAX = 256
 /** For each sender, this many bytes may wait that do not count towards the limit of a reader. */
@@ -20,23 +24,59 @@ const EXCUSED_BYTES_MAX = 67_108_864
 
 // Our program as a receiver.
 
-/** Tells a Lyre peer that our program is behind (links.md 8.1). */
-export function reportBehind(state: PeerMachineState, sender: PeerRecord): void {
-  const { told, awaited } = state.slowPrograms
-  sendReport(state, sender, awaited)
+/** Tells a Lyre peer that our program is behind or stuck (links.md 8.1). */
+export function tell(state: PeerMachineState, sender: PeerRecord): void {
+  sendReport(state, sender)
   // Without a connection, the report leaves later, and the answer to the next PING has to do.
   const pingNumber = sender.mailbox.pingCount + 1
   sendZrePing(state, sender)
-  told.set(sender, { pingNumber, firstNumber: undefined, isWaiting: false })
+  state.slowPrograms.told.set(sender, { pingNumber, firstNumber: undefined, isWaiting: false })
 }
 
-export function reportCaughtUp(state: PeerMachineState): void {
+/** Brings our report up to date, and breaks a circle (links.md 8.1 and 8.5 to 8.7). */
+export function checkReaders(state: PeerMachineState): void {
+  const { slowPrograms, slowReaders, circles, waits } = state
+  const now = state.clock.callerNow
+  const holding = waits.firsts().flatMap((wait) => slowPrograms.holding(wait))
+  for (const wait of waits.firsts()) announceWait(state, wait)
+
+  const awaited = new Set<Uuid>()
+  for (const [peer, report] of circles.isStanding(now) ? holding : []) {
+    report.isInCircle ||= report.awaited.includes(state.options.uuid)
+    for (const uuid of [peer.uuid, ...report.awaited]) awaited.add(uuid)
+  }
+
+  const waitsForStuck = holding.some(([, { isStuck }]) => isStuck)
+  setReport(state, slowReaders.level(waitsForStuck, now), [...awaited].slice(0, AWAITED_MAX).sort())
+  circles.check(now)
+  state.effects.push({ type: 'check-waits' })
+}
+
+/** Whether the backlog of our program differs much from what our report says. */
+export function hasNewLoad(state: PeerMachineState): boolean {
+  return Math.abs(loadMibOf(state) - state.slowPrograms.loadMib) >= LOAD_STEP_MIB
+}
+
+function loadMibOf({ slowReaders, slowPrograms }: PeerMachineState): number {
+  const senderCount = Math.max(1, slowPrograms.told.size)
+  return Math.min(0xff, Math.floor(slowReaders.bytes / senderCount / MIB))
+}
+
+function setReport(state: PeerMachineState, level: Level, awaited: readonly Uuid[]): void {
   const { slowPrograms } = state
-  const told = [...slowPrograms.told.keys()]
+  const isNewLevel = level !== slowPrograms.level
+  const isSame = awaited.join() === slowPrograms.awaited.join() && !hasNewLoad(state)
+  if (!isNewLevel && isSame) return
+  slowPrograms.loadMib = loadMibOf(state)
+  slowPrograms.level = level
+  slowPrograms.awaited = awaited
+
+  // A sender may begin or cease to wait at a new level, so what it had said no longer holds.
+  const send = isNewLevel && level !== 'caught-up' ? tell : sendReport
+  for (const peer of slowPrograms.told.keys()) send(state, peer)
+  if (level !== 'caught-up') return
   slowPrograms.told.clear()
-  slowPrograms.awaited = []
   for (const report of slowPrograms.behind.values()) report.isInCircle = false
-  for (const peer of told) sendReport(state, peer, undefined)
 }
 
 /**
@@ -71,72 +111,39 @@ export function handleWaiting(state: PeerMachineState, peer: PeerRecord): void {
 
 // Our program as a sender.
 
-/** The program of a peer has fallen behind, waits for other nodes, or has caught up. */
+/** The program of a peer has fallen behind, waits for other nodes, is stuck, or has caught up. */
 export function handleReport(
   state: PeerMachineState,
   peer: PeerRecord,
-  [flag, names]: Frames,
+  [flag = NO_BYTES, names = NO_BYTES]: Frames,
 ): void {
   const { behind } = state.slowPrograms
-  if (flag?.[0] === 1) {
-    const before = behind.get(peer) ?? { isInCircle: false, knowsOfWait: false }
-    behind.set(peer, { ...before, awaited: names && decodeUuids(names) })
-  } else {
-    behind.delete(peer)
-    sendLatest(state, peer)
-  }
-  checkCircles(state)
+  const [levelByte = 0, loadMib = 0] = flag
+  const level = LEVELS[levelByte] ?? 'caught-up'
+  const isStuck = level === 'stuck'
+  const before = behind.get(peer)
+  const isInCircle = before?.isInCircle === true
+  const knowsOfWait = before?.isStuck === isStuck && before.knowsOfWait
+  if (level === 'caught-up') behind.delete(peer)
+  else behind.set(peer, { isStuck, loadMib, awaited: decodeUuids(names), isInCircle, knowsOfWait })
+
+  if (level !== 'behind') sendLatest(state, peer)
+  checkReaders(state)
 }
 
-/** Our program has begun to wait for these peers, which are behind (links.md 8.4). */
-export function announceWait(state: PeerMachineState, peers: readonly PeerRecord[]): void {
-  for (const peer of peers) {
-    const report = state.slowPrograms.behind.get(peer)
-    if (report?.awaited === undefined || report.knowsOfWait) continue
+/** Tells the peers that hold a wait of our program up that it waits for them (links.md 8.4). */
+export function announceWait(state: PeerMachineState, question: Question): void {
+  for (const [peer, report] of state.slowPrograms.holding(question)) {
+    if (report.knowsOfWait) continue
     report.knowsOfWait = true
     sendNotice(state, peer, WAITING_GROUP, [])
   }
 }
 
-// Circles.
-
-/** Reports for whom a reader that stands still waits, and breaks a circle (links.md 8.5, 8.6). */
-export function checkCircles(state: PeerMachineState): void {
-  const { circles, clock } = state
-  const standstill = circles.standstill(clock.callerNow)
-  reportAwaited(state, standstill)
-  circles.giveTurns(standstill, clock.callerNow)
-  state.effects.push({ type: 'check-waits' })
-}
-
-function reportAwaited(state: PeerMachineState, standstill: Standstill): void {
-  const { slowPrograms } = state
-  const peersOf = (waits: readonly Wait[]): Set<PeerRecord> =>
-    new Set(waits.flatMap((wait) => slowPrograms.behindAmong(wait)))
-  const held = standstill.is === 'passed' ? peersOf(standstill.held) : undefined
-
-  const awaited = new Set<Uuid>()
-  for (const peer of standstill.is === 'moving' ? [] : peersOf(standstill.waits)) {
-    const report = slowPrograms.behind.get(peer) as BehindReport
-    report.isInCircle ||= report.awaited?.includes(state.options.uuid) === true
-    const mayName = held === undefined || (held.has(peer) && !report.isInCircle)
-    if (mayName) for (const uuid of [peer.uuid, ...(report.awaited ?? [])]) awaited.add(uuid)
-  }
-
-  const sorted = [...awaited].slice(0, AWAITED_MAX).sort()
-  if (sorted.join() === slowPrograms.awaited.join()) return
-  slowPrograms.awaited = sorted
-  for (const peer of slowPrograms.told.keys()) sendReport(state, peer, sorted)
-}
-
-/** @param awaited undefined if the program has caught up. */
-function sendReport(
-  state: PeerMachineState,
-  peer: PeerRecord,
-  awaited: readonly Uuid[] | undefined,
-): void {
-  const content =
-    awaited === undefined ? [Uint8Array.of(0)] : [Uint8Array.of(1), fromHex(awaited.join(''))]
+function sendReport(state: PeerMachineState, peer: PeerRecord): void {
+  const { level, loadMib, awaited } = state.slowPrograms
+  const flag = Uint8Array.of(LEVELS.indexOf(level), loadMib)
+  const content = level === 'caught-up' ? [flag] : [flag, fromHex(awaited.join(''))]
   sendNotice(state, peer, BEHIND_GROUP, content)
 }
 

@@ -7,20 +7,14 @@ import type { Uuid } from '../../base/bytes.ts'
 import { NEVER } from '../../base/time.ts'
 import type { Sender } from '../../links/bytes-in-flight.ts'
 import type { Frames } from '../../zre/zre.ts'
-import type { Question, Wait } from '../delivery/circles.ts'
 import type { LongQueue } from '../delivery/long-queues.ts'
-import { isNearLimit } from '../delivery/mailbox-limiter.ts'
-import type { Reader, Receivers } from '../delivery/slow-programs.ts'
-import type { Peer, WaitReason } from '../peer/peer-record.ts'
+import { isNearLimit, sizeOf } from '../delivery/mailbox-limiter.ts'
+import type { Reader } from '../delivery/slow-readers.ts'
+import type { Question, Wait } from '../delivery/waits.ts'
+import type { WaitReason } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import {
-  announceWait,
-  checkCircles,
-  isExcused,
-  reportBehind,
-  reportCaughtUp,
-} from './backlog-reports.ts'
-import { areAllBusy, endangeredBy } from './full-queues.ts'
+import { announceWait, checkReaders, hasNewLoad, isExcused, tell } from './backlog-reports.ts'
+import { judge, type Verdict } from './full-queues.ts'
 import { linkReason, programReason } from './wait-reason.ts'
 
 /** So much may wait for the peers to come back after a long block. */
@@ -34,6 +28,10 @@ export class Flow {
   readonly #input: (now: number, act: () => void) => void
   /** The count of sent messages when a wait last passed a circle. */
   #passedAtCount = -1
+  /** Until then, no queue refuses, so that a harmless message needs no look at its recipients. */
+  #hasRefused = false
+  /** What the last effect `stuck` has said. */
+  #isStuck = false
 
   /** @param input runs something that may send as an input of the peer machine. */
   constructor(state: PeerMachineState, input: (now: number, act: () => void) => void) {
@@ -83,11 +81,12 @@ export class Flow {
   }
 
   /** When the next member of a group counts as paused, which can end a wait without any input. */
-  nextPauseAt(group: string, now: number): number {
+  nextPauseAt(now: number): number {
     const state = this.#state
     const at = state.peek(now)
+    const groups = state.waits.firsts().flatMap(({ group }) => group ?? [])
     let nextAt = NEVER
-    for (const peer of state.groups.members(group) ?? []) {
+    for (const peer of groups.flatMap((group) => [...(state.groups.members(group) ?? [])])) {
       const pauseAt = state.confirmations.pauseAt(peer)
       if (pauseAt > at) nextAt = Math.min(nextAt, pauseAt)
     }
@@ -100,14 +99,6 @@ export class Flow {
     return [...this.#state.peers.values()].flatMap(({ uuid, mailbox }) =>
       mailbox.congested ? uuid : [],
     )
-  }
-
-  endangeredBy(content: Frames, uuid: Uuid | undefined, group: string | undefined): Peer[] {
-    return endangeredBy(this.#state, content, uuid, group).map((peer) => peer.view())
-  }
-
-  areAllBusy(receivers: Receivers, now: number): boolean {
-    return areAllBusy(this.#state, receivers, this.#state.peek(now))
   }
 
   // The program as a sender.
@@ -124,7 +115,7 @@ export class Flow {
   }
 
   /**
-   * The program calls drained(). Call endWait() when the wait has ended.
+   * The program calls drained(). The wait lasts until endNextWait() returns it, or until endWait().
    * @returns undefined if it need not wait.
    */
   beginWait(question: Question, now: number): Wait | undefined {
@@ -134,18 +125,37 @@ export class Flow {
 
     this.#announce(question, now)
     effects.push({ type: 'check-waits' })
-    return circles.beginWait(question, now)
+    return circles.beginWait(question, false, now)
   }
 
-  /** @returns whether the wait may end, which its caller then has to let it do. */
-  tryWait(wait: Wait, now: number): boolean {
-    if (this.waitReason(wait, now) !== undefined) return false
-    if (wait.pastCircle) this.#passedAtCount = this.#state.mailboxLimiter.liveCounts.sent
-    return true
+  /**
+   * Ends the oldest wait in drained() that can end. Let its task go on before you call this again
+   * (links.md 5.6).
+   */
+  endNextWait(now: number): Wait | undefined {
+    const wait = this.#state.waits.firsts().find((one) => !one.isPoll && this.#tryWait(one, now))
+    if (wait !== undefined) this.endWait(wait)
+    return wait
   }
 
   endWait(wait: Wait): void {
     this.#state.circles.endWait(wait)
+  }
+
+  /** Call it before a message of the program, if any messages wait. See judge(). */
+  admit(
+    content: Frames,
+    uuid: Uuid | undefined,
+    group: string | undefined,
+    congestedBefore: readonly Uuid[],
+    now: number,
+  ): Verdict | undefined {
+    const state = this.#state
+    const bytes = sizeOf(content)
+    if (!this.#hasRefused && state.mailboxLimiter.isHarmless(bytes)) return undefined
+    const verdict = judge(state, { uuid, group, bytes }, congestedBefore, state.peek(now))
+    this.#hasRefused ||= verdict?.is === 'refused'
+    return verdict
   }
 
   /** Call it for each message of the program. */
@@ -171,20 +181,26 @@ export class Flow {
     if (wait === undefined) return true
     this.#announce(question, now)
     effects.push({ type: 'check-waits' })
-    return !this.tryWait(wait, now)
+    return !this.#tryWait(wait, now)
   }
 
-  #announce(receivers: Receivers, now: number): void {
-    const peers = this.#state.slowPrograms.behindAmong(receivers)
-    if (peers.length > 0) this.#input(now, () => announceWait(this.#state, peers))
+  /** @returns whether the wait may end, which the caller then has to let it do. */
+  #tryWait(wait: Wait, now: number): boolean {
+    if (this.waitReason(wait, now) !== undefined) return false
+    if (wait.pastCircle) this.#passedAtCount = this.#state.mailboxLimiter.liveCounts.sent
+    return true
+  }
+
+  #announce(question: Question, now: number): void {
+    if (this.#state.slowPrograms.behind.size > 0)
+      this.#input(now, () => announceWait(this.#state, question))
   }
 
   // The program as a receiver.
 
   /** Whether a reader has fallen behind, and has not caught up yet. */
   isSlow(reader: Reader): boolean {
-    const { readers, stuckReaders } = this.#state.slowPrograms
-    return readers.has(reader) || stuckReaders.has(reader)
+    return this.#state.slowReaders.stageOf(reader) !== undefined
   }
 
   /**
@@ -192,81 +208,65 @@ export class Flow {
    * @param excusedBytes the memory of such messages that wait for that reader.
    */
   isExcused(reader: Reader, sender: Uuid, excusedBytes: number): boolean {
-    const { slowPrograms, peers } = this.#state
-    if (slowPrograms.stuckReaders.has(reader)) return false
+    const { slowReaders, peers } = this.#state
+    if (slowReaders.stageOf(reader) === 'given-up') return false
     return isExcused(this.#state, peers.get(sender), excusedBytes)
   }
 
   /**
    * A message has come for a reader that is slow, or that falls behind with it (links.md 8.1).
-   * @returns whether its sender gets a report now.
+   * @returns whether there are effects.
    */
   handleBehind(reader: Reader, sender: Uuid, now: number): boolean {
-    const { peers, slowPrograms } = this.#state
-    if (slowPrograms.stuckReaders.has(reader)) return false
-    if (!slowPrograms.readers.has(reader)) this.#hold(reader, now)
+    const state = this.#state
+    const stage = state.slowReaders.stageOf(reader)
+    if (stage === 'given-up') return false
+    state.circles.handleMessage(reader, now)
+    if (stage === undefined) state.slowReaders.handleWork(reader, now)
+    if (stage === undefined || hasNewLoad(state)) this.#check(now)
 
-    const peer = peers.get(sender)
-    if (!peer?.present || !peer.resumable || slowPrograms.told.has(peer)) return false
-    this.#input(now, () => reportBehind(this.#state, peer))
-    return true
+    const peer = state.peers.get(sender)
+    if (peer?.present && peer.resumable && !state.slowPrograms.told.has(peer))
+      this.#input(now, () => tell(state, peer))
+    return state.effects.length > 0
   }
 
   /** A slow reader has handled something. */
   handleProgress(reader: Reader, now: number): void {
-    const { slowPrograms, circles } = this.#state
-    if (this.#endStuck(reader)) {
-      this.#hold(reader, now)
-      return
-    }
-    slowPrograms.readers.set(reader, now)
+    const { slowPrograms, slowReaders, circles } = this.#state
+    const wasMoving = slowReaders.stageOf(reader) === 'behind' && slowPrograms.level === 'behind'
+    slowReaders.handleWork(reader, now)
     circles.handleProgress(reader, now)
-    if (slowPrograms.awaited.length > 0) this.#input(now, () => checkCircles(this.#state))
+    const isSame = wasMoving && slowPrograms.awaited.length === 0 && !hasNewLoad(this.#state)
+    if (!isSame) this.#check(now)
   }
 
   /** A slow reader has caught up, or gets no more messages. */
   handleCaughtUp(reader: Reader, now: number): void {
-    if (!this.#endStuck(reader)) this.#input(now, () => this.#release(reader))
+    this.#state.slowReaders.remove(reader)
+    this.#state.circles.removeReader(reader)
+    this.#check(now)
   }
 
-  #hold(reader: Reader, now: number): void {
-    this.#state.slowPrograms.readers.set(reader, now)
-    this.#state.circles.addReader(reader, now)
-  }
-
-  #release(reader: Reader): void {
-    const state = this.#state
-    state.slowPrograms.readers.delete(reader)
-    if (state.slowPrograms.readers.size === 0) reportCaughtUp(state)
-    state.circles.removeReader(reader)
-    checkCircles(state)
-  }
-
-  /** @returns whether the reader was stuck. */
-  #endStuck(reader: Reader): boolean {
-    const { slowPrograms, effects } = this.#state
-    if (!slowPrograms.stuckReaders.delete(reader)) return false
-    if (slowPrograms.stuckReaders.size === 0) effects.push({ type: 'stuck', isStuck: false })
-    return true
+  #check(now: number): void {
+    const { slowReaders, effects } = this.#state
+    this.#input(now, () => checkReaders(this.#state))
+    if (slowReaders.isAnyStuck === this.#isStuck) return
+    this.#isStuck = !this.#isStuck
+    effects.push({ type: 'stuck', isStuck: this.#isStuck })
   }
 
   // Time. The peer machine calls these.
 
   pollTimeout(): number {
-    return Math.min(this.#state.circles.pollTimeout(), this.#state.slowPrograms.pollTimeout())
+    return Math.min(this.#state.circles.pollTimeout(), this.#state.slowReaders.pollTimeout())
   }
 
   handleTimeout(now: number): void {
-    const { slowPrograms, circles, effects } = this.#state
-    if (now >= circles.pollTimeout()) checkCircles(this.#state)
-    // In a pipeline, a reader stands still for as long as the next program needs to catch up.
-    if (circles.hasLongWait(now))
-      for (const reader of slowPrograms.readers.keys()) slowPrograms.readers.set(reader, now)
-
-    for (const reader of slowPrograms.overdueReaders(now)) {
-      slowPrograms.stuckReaders.add(reader)
-      this.#release(reader)
-      effects.push({ type: 'stuck', isStuck: true })
-    }
+    const { slowReaders, circles } = this.#state
+    if (now < this.pollTimeout()) return
+    if (circles.hasLongWait(now)) slowReaders.handleLongWait(now)
+    for (const reader of slowReaders.handleTimeout(now)) circles.removeReader(reader)
+    this.#check(now)
   }
 }

@@ -2,41 +2,53 @@
 // Spec: harmony.md 7.17.
 
 import type { Uuid } from '../../base/bytes.ts'
-import { type Frames, isVisitor } from '../../zre/zre.ts'
-import { sizeOf } from '../delivery/mailbox-limiter.ts'
-import type { Receivers } from '../delivery/slow-programs.ts'
-import type { PeerRecord } from '../peer/peer-record.ts'
+import { isVisitor } from '../../zre/zre.ts'
+import type { Receivers } from '../delivery/waits.ts'
+import type { Peer, PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { isAnswering } from './wait-reason.ts'
 
 /** A healthy peer may answer this much later than its link allows, as when it handles a message. */
 const LATE_MS_MAX = 250
 
+/** Why a message is not sent. */
+export type Verdict =
+  /** The program has filled the queue of this peer in one turn. */
+  | { readonly is: 'burst'; readonly peer: Peer }
+  | { readonly is: 'refused'; readonly recipients: readonly Peer[] }
+
 /**
- * The peers that would be dropped if this message were sent to the peer `uuid`, or else to `group`.
- * Visitors and the members of a group with an overflow policy are left out.
+ * @param congestedBefore the peers whose queues were congested before this turn of the event loop.
+ * @returns undefined if the message may be sent, even if that drops a peer.
  */
-export function endangeredBy(
+export function judge(
   state: PeerMachineState,
-  content: Frames,
-  uuid: Uuid | undefined,
-  group: string | undefined,
-): PeerRecord[] {
+  { bytes, ...to }: Receivers & { readonly bytes: number },
+  congestedBefore: readonly Uuid[],
+  now: number,
+): Verdict | undefined {
   const { mailboxLimiter, peers } = state
-  const bytes = sizeOf(content)
-  if (mailboxLimiter.isHarmless(bytes)) return []
-  if (group !== undefined && mailboxLimiter.policyOf(group) !== undefined) return []
+  if (to.group !== undefined && mailboxLimiter.policyOf(to.group) !== undefined) return undefined
+  const all = recipientsOf(state, to)
+  const recipients = all.filter(({ isObserver }) => !isObserver)
 
-  return recipientsOf(state, { uuid, group })
-    .flatMap((peer) => mailboxLimiter.endangered(peer, bytes, peers) ?? [])
-    .filter((peer) => !isVisitor(peer))
-}
+  if (!recipients.every(({ mailbox }) => mailbox.isRefusing)) {
+    const endangered = all
+      .flatMap((peer) => mailboxLimiter.endangered(peer, bytes, peers) ?? [])
+      .filter((peer) => !isVisitor(peer))
+    const surprised = endangered.find(({ uuid }) => !congestedBefore.includes(uuid))
+    if (surprised !== undefined) return { is: 'burst', peer: surprised.view() }
 
-/** Whether each recipient of a message has a congested queue, but still confirms. */
-export function areAllBusy(state: PeerMachineState, receivers: Receivers, now: number): boolean {
-  return recipientsOf(state, receivers).every(
-    (peer) => peer.isObserver || (peer.mailbox.congested && isConfirming(state, peer, now)),
-  )
+    // One weak member must not keep a message from the others.
+    const isBusy = (peer: PeerRecord): boolean =>
+      peer.mailbox.congested && isConfirming(state, peer, now)
+    if (endangered.length === 0 || !recipients.every(isBusy)) return undefined
+  }
+  if (recipients.length === 0) return undefined
+
+  for (const { mailbox } of recipients) mailbox.beginRefusing()
+  state.count('burst-refused')
+  return { is: 'refused', recipients: recipients.map((peer) => peer.view()) }
 }
 
 function recipientsOf({ groups, peers }: PeerMachineState, to: Receivers): PeerRecord[] {

@@ -21,6 +21,7 @@ export function shoutLatest(state: PeerMachineState, group: string, content: Fra
     const { mailbox } = peer
     const weight = peer.isObserver ? 0 : 1
     const window = windowFor(peer, message.bytes)
+    peer.handleProgramSend(state.clock)
     mailbox.latest?.handleOffer(group)
     const isReplacing = mailbox.latest?.has(group) === true
     window?.handleOffer(
@@ -29,13 +30,14 @@ export function shoutLatest(state: PeerMachineState, group: string, content: Fra
       state.now,
     )
     if (window?.isSplitting === false) sendPieces(state, peer)
-    dropLatest(state, peer, group)
 
     if (!window?.splits(message.bytes) && !mustWait(state, peer, group, message.bytes)) {
+      dropLatest(state, peer, group)
       count += weight * postWhole(state, peer, message)
       continue
     }
 
+    if (isReplacing) state.count('keep-latest')
     mailbox.keepLatest(group, message)
     if (state.mailboxLimiter.isCrowded(mailbox)) dropLatest(state, peer, group)
     else count += weight
@@ -51,18 +53,19 @@ export function sendLatest(state: PeerMachineState, peer: PeerRecord): void {
   const { latest } = mailbox
   if (!latest?.count) return
 
+  const splits = (bytes: number): boolean => windowFor(peer, bytes)?.splits(bytes) === true
   sendPieces(state, peer)
   for (const group of latest.groups()) {
     const bytes = latest.bytesOf(group)
-    const window = windowFor(peer, bytes)
     if (mailbox.full(CROWDED_SHARE)) break
-    if (!window?.splits(bytes)) {
-      if (mustWait(state, peer, group, bytes)) continue
+    if (!splits(bytes) && !mustWait(state, peer, group, bytes))
       postWhole(state, peer, latest.take(group) as QueuedMessage)
-    } else if (latest.begun === undefined && mayBegin(state, peer, window)) {
-      latest.begin(group, (message) => new ShoutCutter(message as Shout))
-      sendPieces(state, peer)
-    }
+  }
+
+  let next = latest.longestWaiting(splits)
+  for (; next !== undefined && mayBegin(state, peer); next = latest.longestWaiting(splits)) {
+    latest.begin(next, (message) => new ShoutCutter(message as Shout))
+    sendPieces(state, peer)
   }
   requestConfirmation(state, peer)
 }
@@ -103,9 +106,9 @@ export function timeLatest(
 }
 
 /** Undefined if such a shout always leaves whole. */
-function windowFor({ mailbox }: PeerRecord, bytes: number): PieceWindow | undefined {
-  const { path } = mailbox
-  if (!PieceWindow.isLarge(bytes) || !path?.takesPieces || path.isUnlimited) return undefined
+function windowFor({ mailbox, resumable }: PeerRecord, bytes: number): PieceWindow | undefined {
+  if (!PieceWindow.isLarge(bytes) || !resumable || mailbox.path?.isUnlimited !== false)
+    return undefined
   mailbox.pieceWindow ??= new PieceWindow()
   return mailbox.pieceWindow
 }
@@ -121,8 +124,11 @@ function mustWait(
 }
 
 /** Until its first piece can leave, a newer shout may replace a waiting one. */
-function mayBegin(state: PeerMachineState, peer: PeerRecord, window: PieceWindow): boolean {
-  return peer.isUp && !state.slowPrograms.slowsDown(peer) && window.nextBytes(state.now) > 0
+function mayBegin(state: PeerMachineState, peer: PeerRecord): boolean {
+  const { mailbox } = peer
+  if (mailbox.latest?.begun !== undefined || mailbox.full(CROWDED_SHARE)) return false
+  if (!peer.isUp || state.slowPrograms.slowsDown(peer)) return false
+  return (mailbox.pieceWindow?.nextBytes(state.now) ?? 0) > 0
 }
 
 function sendPieces(state: PeerMachineState, peer: PeerRecord): void {

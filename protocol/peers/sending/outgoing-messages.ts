@@ -28,6 +28,7 @@ export function whisper(
   const message: QueuedMessage = { type: 'whisper', content, bytes, referenceCount: 0 }
   if (signal !== undefined) message.signal = signal
   if (sender !== undefined) message.sender = sender
+  if (isOfProgram) peer.handleProgramSend(state.clock)
   if (bytes > LARGE_BYTES) state.longQueues.handleLarge(peer, bytes)
   return post(state, peer, message, isOfProgram)
 }
@@ -57,6 +58,7 @@ export function shout(
 
   let count = 0
   for (const peer of peers) {
+    if (sender === undefined) peer.handleProgramSend(state.clock)
     if (message.bytes > LARGE_BYTES) state.longQueues.handleLarge(peer, message.bytes)
     if (policy !== undefined && !applyOverflowPolicy(state, peer, { group, policy })) continue
     if (peer.isObserver && sender === undefined && channelOfGroup(group) === undefined) {

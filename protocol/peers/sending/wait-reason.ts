@@ -7,8 +7,8 @@ import type { Uuid } from '../../base/bytes.ts'
 import type { Sender } from '../../links/bytes-in-flight.ts'
 import { assumedBoundBytes } from '../../links/link-estimate.ts'
 import { FRESH_MS, LITTLE_BYTES, SHARED_WINDOW_BYTES_MIN } from '../../links/links.ts'
-import type { Question } from '../delivery/circles.ts'
 import { isNearLimit } from '../delivery/mailbox-limiter.ts'
+import type { Question } from '../delivery/waits.ts'
 import { CONGESTED_BYTES_MAX } from '../peer/message-queue.ts'
 import type { PeerRecord, WaitReason } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
@@ -27,6 +27,7 @@ const JUST_IN_TIME_MS = 20
 const LARGE_ROUND_TRIPS = 4
 /** Only one larger shout of a group is in flight on a link that has not been measured. */
 const UNMEASURED_BYTES_MAX = 32_768
+const UNMEASURED_MESSAGES_MAX = 1_024
 
 /**
  * Why a sender should wait before it sends more over the link to a peer.
@@ -41,13 +42,21 @@ export function linkReason(
   const { bytes } = mailbox.inFlight
   // No bound is below LITTLE_BYTES, so an idle link needs no calculation.
   const boundBytes = bytes > LITTLE_BYTES ? boundOf(peer, linkCount) : undefined
-  if (!mailbox.congested && (boundBytes === undefined || bytes <= boundBytes)) return undefined
+  const isBeyondBound = boundBytes !== undefined && bytes > boundBytes
+  if (!mailbox.congested && !isBeyondBound && !isFarAhead(peer)) return undefined
   if (isNearLimit(peer)) return 'queue-limit'
 
   // Half of the queue is a share too, because small limits are reached with few bytes.
   const shareBytes = Math.max(LITTLE_BYTES, SENDER_SHARE * (boundBytes ?? CONGESTED_BYTES_MAX))
   if (mailbox.inFlight.bytesOf(sender) <= Math.min(shareBytes, bytes / 2)) return undefined
   return mailbox.congested ? 'queue-limit' : 'link'
+}
+
+/** Until a link has been measured, nothing shows how long its peer needs for a message. */
+function isFarAhead(peer: PeerRecord): boolean {
+  const { mailbox } = peer
+  if (mailbox.estimate?.isMeasured || !peer.resumable) return false
+  return mailbox.contentCount - mailbox.settledContentCount > UNMEASURED_MESSAGES_MAX
 }
 
 /**
@@ -79,10 +88,10 @@ export function programReason(
 function peerReason(
   { slowPrograms }: PeerMachineState,
   peer: PeerRecord,
-  { pastCircle }: Question,
+  how: Question,
   linkCount: number,
 ): WaitReason | undefined {
-  if (slowPrograms.slowsDown(peer, pastCircle)) return 'slow-program'
+  if (slowPrograms.slowsDown(peer, how)) return 'slow-program'
   return linkReason(peer, undefined, linkCount)
 }
 
@@ -137,7 +146,7 @@ function answeringMemberReason(
   const isSkipped = (peer: PeerRecord): boolean => {
     if (!isResponsive(peer)) return how.hasPolicy || hasRoom(state, peer)
     // The fixed limits keep a short pause from overflowing a queue on a fast link.
-    if (peer.mailbox.congested || state.slowPrograms.slowsDown(peer, how.pastCircle)) return false
+    if (peer.mailbox.congested || state.slowPrograms.slowsDown(peer, how)) return false
     return now >= state.confirmations.pauseAt(peer)
   }
   return memberReason(state, members, how, isSkipped)

@@ -3,7 +3,7 @@
 // Spec: links.md 8.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import type { Reader } from '../../../protocol/peers/delivery/slow-programs.ts'
+import type { Reader } from '../../../protocol/peers/delivery/slow-readers.ts'
 import type { Flow } from '../../../protocol/peers/sending/flow.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 
@@ -34,6 +34,7 @@ export function bytesOfContent(content: Frames): number {
 /** The unhandled events of one reader: a loop over events(), or all async listeners together. */
 export class Backlog implements Reader {
   readonly isConcurrent: boolean
+  bytes = 0
   readonly #node: BacklogNode
   readonly #behindCount: number
   readonly #behindBytes: number
@@ -65,6 +66,7 @@ export class Backlog implements Reader {
   /** A message has come. `count` and `bytes` measure all that waits now. */
   handleMessage(sender: Uuid, count: number, bytes: number): void {
     const node = this.#node
+    this.bytes = bytes
     const isLong = count > this.#behindCount || bytes > this.#behindBytes
     if (!this.#isRead || !(isLong || node.flow.isSlow(this))) return
     // A write can cause events, which must not overtake this message on its way to the listeners.
@@ -73,6 +75,7 @@ export class Backlog implements Reader {
 
   /** The reader has taken an event. `count` and `bytes` measure the rest. */
   handleTaken(count: number, bytes: number): void {
+    this.bytes = bytes
     if (count <= this.#behindCount / 2 && bytes <= this.#behindBytes / 2) this.close()
     else this.handleProgress()
   }

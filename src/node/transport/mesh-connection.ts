@@ -186,7 +186,6 @@ export abstract class MeshConnection
   uuid: Uuid | undefined = undefined
   /** Whether its peer is known, by its HELLO or because it continues an earlier session. */
   known = false
-  takesPieces = false
 
   // Only the methods of this class change the states. They are read-only fields and not getters,
   // because the mesh reads them for each message.
@@ -443,8 +442,7 @@ export abstract class MeshConnection
   }
 
   /** Applies what the handshake settled about resuming the session. */
-  agree({ continues, token, read, takesPieces = false }: Agreement & SessionOffer): void {
-    this.takesPieces = takesPieces
+  agree({ continues, token, read }: Agreement): void {
     this.resumable = true
     this.token = token
     this.confirmed = read

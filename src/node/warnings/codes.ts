@@ -119,7 +119,7 @@ interface Codes {
    */
   'round-stuck': Code<'status' | 'event', 'problem'>
   /**
-   * A listener has sent more at once than a queue can hold, and has not caught the error.
+   * The program has sent more than a queue can hold, so messages were not sent.
    * @see docs/reference/api.md#bursts
    */
   'burst-refused': Code<'status' | 'event', 'problem'>

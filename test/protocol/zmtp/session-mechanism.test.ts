@@ -132,24 +132,19 @@ t.test('other nodes ignore our contact, and get none from us (zmtp.md 8.1)', asy
   t.ok(other.peer)
 })
 
-t.test(
-  'both sides make promises, but only to Lyre nodes (zmtp.md 8.7, 9.1 and 10.1)',
-  async (t) => {
-    const lyre = new DiallingMechanism(options(BOB), undefined)
-    const foreign = new NullMechanism({ socketType: 'DEALER', identity: encodeIdentity(BOB) })
-    for (const bob of [lyre, foreign]) {
-      const alice = accepting()
-      pass(bob, alice)
-      pass(alice, bob)
-      const is = bob === lyre
-      for (const property of ['x-lyre-progress', 'x-lyre-roll', 'x-lyre-status']) {
-        t.strictSame([alice.peer.has(property), bob.peer.has(property)], [is, is], property)
-      }
-    }
-  },
-)
+t.test('both sides say that they take pieces, but only to Lyre nodes (links.md 9.1)', async (t) => {
+  const lyre = new DiallingMechanism(options(BOB), undefined)
+  const foreign = new NullMechanism({ socketType: 'DEALER', identity: encodeIdentity(BOB) })
+  for (const bob of [lyre, foreign]) {
+    const alice = accepting()
+    pass(bob, alice)
+    pass(alice, bob)
+    const is = bob === lyre
+    t.strictSame([alice.peer.has('x-lyre-pieces'), bob.peer.has('x-lyre-pieces')], [is, is])
+  }
+})
 
-t.test('each side can say that it is stalled, or stops (zmtp.md 10.2 and 11.2)', async (t) => {
+t.test('each side can say that it is stalled, or stops (zmtp.md 10.1, 10.2, 11.2)', async (t) => {
   const session = { token: 't'.repeat(TOKEN_BYTES), received: 1 }
   const stalls = [
     { count: 7, cause: 'stalls' },
@@ -164,8 +159,8 @@ t.test('each side can say that it is stalled, or stops (zmtp.md 10.2 and 11.2)',
   ])
     pass(from, to)
   t.strictSame([alice.peer, bob.peer].map(notesOf), [
-    { stall: stalls[0], isStopping: false, takesPieces: true },
-    { stall: stalls[1], isStopping: true, takesPieces: true },
+    { stall: stalls[0], isStopping: false },
+    { stall: stalls[1], isStopping: true },
   ])
   t.equal(notesOf(new Map([['x-lyre-status', new Uint8Array(9).fill(2)]])).stall, undefined)
 })

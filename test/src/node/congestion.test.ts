@@ -1,6 +1,7 @@
-/** A burst is not the fault of its receiver (harmony.md 7.17). */
+/** No receiver ends a sender (harmony.md 7.17), and waits take turns (links.md 5.6). */
 
 import t from 'tap'
+import { text } from '../../../src/node/events/events.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 const PICTURE = new Uint8Array(1_000_000)
@@ -30,33 +31,80 @@ t.test('the message that would overflow a queue throws, and the earlier ones arr
   t.strictSame(seen, { received: count, exits: 0 })
 })
 
-for (const [name, pauseMs, hasOther, isRefused] of [
-  ['a burst over several turns throws', 10, false, true],
-  ['a peer whose queue fills slowly is dropped', 200, false, false],
-  ['a slow peer is dropped if another one keeps up', 50, true, false],
-]) {
-  t.test(name, async (t) => {
-    const { simulation, ada, bob, seen } = await pair(t)
-    ada.on('warning', () => {})
-    if (hasOther) {
-      const other = simulation.createLyre()
-      other.on('shout', () => {}).join('G')
-      await other.start()
-      await simulation.run(3_000)
-    }
-    simulation.setLink(ada, bob, { bandwidthBytes: 1_000_000 })
+/** Shouts 100 pictures over a slow link, each in a turn of its own. */
+async function overload({ simulation, ada, bob }, pauseMs) {
+  const warnings = []
+  ada.on('warning', (warning) => warnings.push(warning))
+  simulation.setLink(ada, bob, { bandwidthBytes: 1_000_000 })
+  let sentCount = 0
+  for (let count = 0; count < 100; count++) {
+    sentCount += Math.min(1, ada.shout('G', PICTURE))
+    await simulation.run(pauseMs)
+  }
+  return { warnings, sentCount }
+}
 
-    let count = 0
-    const send = async () => {
-      for (; count < 100 && seen.exits === 0; count++) {
-        ada.shout('G', PICTURE)
-        await simulation.sleep(pauseMs)
-      }
-    }
-    const error = await simulation.runUntil(send().catch((error) => error))
-    t.strictSame([error?.name, seen.exits], isRefused ? ['UsageError', 0] : [undefined, 1])
+for (const pauseMs of [10, 200]) {
+  t.test(`a lone slow peer stays if a picture comes each ${pauseMs} ms`, async (t) => {
+    const { simulation, ada, bob, seen } = await pair(t)
+    const { warnings, sentCount } = await overload({ simulation, ada, bob }, pauseMs)
+    t.ok(ada.problems().some(({ code }) => code === 'burst-refused'))
+    await simulation.run(60_000)
+    t.strictSame(seen, { received: sentCount, exits: 0 })
+
+    await simulation.runUntil(ada.stop())
+    const text = new RegExp(`^${100 - sentCount} messages were refused.* bob`)
+    t.match(warnings.at(-1), { code: 'work-unsent', text })
   })
 }
+
+t.test('a slow peer is dropped if another one keeps up', async (t) => {
+  const { simulation, ada, bob, seen } = await pair(t)
+  const other = simulation.createLyre()
+  other.on('shout', () => {}).join('G')
+  await other.start()
+  await simulation.run(3_000)
+  const { sentCount } = await overload({ simulation, ada, bob }, 50)
+  t.strictSame([sentCount, seen.exits > 0], [100, true])
+})
+
+for (const [name, wait] of [
+  ['if the group is congested', (ada) => ada.congested() && ada.drained()],
+  ['in any case', (ada) => ada.drained()],
+  ['through many functions', (ada) => nest(50, () => ada.drained())],
+]) {
+  t.test(`tasks that wait ${name} take turns`, async (t) => {
+    const { simulation, ada, bob } = await pair(t)
+    const numbers = Array.from({ length: 60 }, (_, number) => String(number))
+    const received = []
+    bob.on('shout', ({ content }) => received.push(text(content.slice(0, 1))))
+    const send = async (number) => {
+      const waiting = wait(ada)
+      if (waiting) await waiting
+      ada.shout('G', [number, PICTURE])
+    }
+    await simulation.runUntil(Promise.all(numbers.map(send)))
+    await simulation.run(1_000)
+    t.strictSame(received, numbers)
+  })
+}
+
+async function nest(depth, act) {
+  await (depth === 0 ? act() : nest(depth - 1, act))
+}
+
+t.test('a wait that is aborted leaves its turn to the next one', async (t) => {
+  const { simulation, ada } = await pair(t)
+  while (!ada.congested()) ada.shout('G', PICTURE)
+  const aborting = new AbortController()
+  const waits = [ada.drained({ signal: aborting.signal }), ada.drained({}), ada.drained({})]
+  aborting.abort()
+  const results = await simulation.runUntil(Promise.allSettled(waits))
+  t.strictSame(
+    results.map(({ status }) => status),
+    ['rejected', 'fulfilled', 'fulfilled'],
+  )
+})
 
 t.test('a steady publisher goes on if its only receiver suddenly stops', async (t) => {
   const { simulation, ada, bob, seen } = await pair(t, { limits: { queueBytesMax: 1_000_000 } })

@@ -119,7 +119,7 @@ export class TabNode {
       uuid: peer,
       count,
     } = (reply ?? {}) as { group?: string; uuid?: string; count?: number }
-    if (!count || !this.#lyre.congested({ group, peer })) return reply
+    if (count === undefined || !this.#lyre.congested({ group, peer })) return reply
     return this.#lyre.drained({ group, peer }).then(() => reply)
   }
 

@@ -7,25 +7,26 @@ import { Machine, uuidOf } from '../../../support/harmony.ts'
 
 const BYTES = 100_000
 const RATE = 1_250
+const GROUPS = ['CAMERA', 'REAR', 'SIDE']
 
 /** A camera whose only screen is behind a link of 10 Mbit/s. */
 class Camera {
-  machine = new Machine({ overflow: new Map([['CAMERA', 'keep-latest']]) })
+  machine = new Machine({ overflow: new Map(GROUPS.map((group) => [group, 'keep-latest'])) })
   /** The commands that have left. */
   sent = []
   #pings = []
   #freeAt = 0
 
-  constructor(path = { takesPieces: true, isUnlimited: false }) {
-    this.machine.enterLyre(1, { groups: ['CAMERA'] })
+  constructor({ isLyre = true, isUnlimited = false } = {}) {
+    this.machine[isLyre ? 'enterLyre' : 'enter'](1, { groups: GROUPS })
     this.machine.pong(1)
-    this.machine.harmony.mailbox(1).path = path
+    this.machine.harmony.mailbox(1).path = { isUnlimited }
   }
 
   /** All bytes of a shout are its number. */
-  shout(number, bytes = BYTES) {
+  shout(number, bytes = BYTES, group = 'CAMERA') {
     const { harmony, now } = this.machine
-    harmony.shout('CAMERA', [new Uint8Array(bytes).fill(number)], now)
+    harmony.shout(group, [new Uint8Array(bytes).fill(number)], now)
     this.write()
   }
 
@@ -108,6 +109,18 @@ t.test('a shout that has begun is finished before the newest one (links.md 9.8)'
   t.strictSame(counts, [4, 3, 1], 'each counts once')
 })
 
+t.test('the group that has waited longest is the next in pieces (links.md 6.3)', async (t) => {
+  const camera = new Camera().overload()
+  camera.shout(1)
+  camera.shout(2, BYTES + 2_000, 'REAR')
+  camera.shout(3, BYTES + 1_000, 'SIDE')
+  camera.shout(4)
+  camera.shout(5, BYTES + 2_000, 'REAR')
+  camera.run(500)
+  const finished = camera.words.filter((word) => word.startsWith('last'))
+  t.strictSame(finished, ['last 1', 'last 5', 'last 3', 'last 4'])
+})
+
 t.test('a stop sends the rest of a shout, and the waiting one (links.md 9.8)', async (t) => {
   const camera = new Camera().overload()
   for (const number of [1, 2]) camera.shout(number)
@@ -125,11 +138,8 @@ t.test('a shout that has begun is dropped with its session (links.md 9.8)', asyn
 })
 
 t.test('other peers and fast links get whole shouts (links.md 9.3)', async (t) => {
-  for (const path of [
-    { takesPieces: false, isUnlimited: false },
-    { takesPieces: true, isUnlimited: true },
-  ]) {
-    const camera = new Camera(path).overload()
+  for (const screen of [{ isLyre: false }, { isUnlimited: true }]) {
+    const camera = new Camera(screen).overload()
     camera.shout(1)
     t.strictSame(camera.words, ['shout 1'])
   }

@@ -157,7 +157,8 @@ function hearSecond(machine, until) {
 t.test('a paused member is skipped until its mailbox is too long (links.md 5.5)', async (t) => {
   const { machine, waits } = withFullLinks()
   hearSecond(machine, 1_500)
-  t.strictSame([waits(), machine.harmony.flow.nextPauseAt('SAMPLES', machine.now)], [true, 1_600])
+  machine.harmony.flow.beginWait({ group: 'SAMPLES' }, machine.now)
+  t.strictSame([waits(), machine.harmony.flow.nextPauseAt(machine.now)], [true, 1_600])
   hearSecond(machine, 1_600)
   t.strictSame([waits(), waits(true)], [false, true])
 
@@ -511,26 +512,18 @@ t.test(
   },
 )
 
-t.test('recipients are busy if all are congested and answer (harmony.md 7.17)', async (t) => {
+t.test('1,024 messages are too many until a link is measured (links.md 5.2)', async (t) => {
   const machine = withMembers()
-  const areBusy = (uuid, group) => machine.harmony.flow.areAllBusy({ uuid, group }, machine.now)
-  machine.stalled.add(1)
-  for (let count = 0; count < 3; count++) shout(machine, 1_000_000, 'SAMPLES')
-  machine.settle()
-  t.strictSame([areBusy(PEER, undefined), areBusy(undefined, 'SAMPLES')], [true, false])
-  machine.at(machine.now + 6_000)
-  t.notOk(areBusy(PEER, undefined))
-})
-
-t.test('a message that would overflow a queue names its peer (harmony.md 7.17)', async (t) => {
-  const machine = withMembers({ limits: { queueBytesMax: 100_000 } })
-  const content = [new Uint8Array(60_000)]
-  const endangered = (group) =>
-    machine.harmony.flow.endangeredBy(content, undefined, group).map(({ name }) => name)
-  machine.stalled.add(1)
-  t.strictSame(endangered('SAMPLES'), [])
-  for (let count = 0; count < 2; count++) whisper(machine, 60_000)
-  t.strictSame([endangered('SAMPLES'), endangered('CAMERA')], [['p1'], []])
+  machine.enter(3, { groups: ['SAMPLES'] })
+  const waitsAfter = (count) => {
+    for (let index = 0; index < count; index++) shout(machine, 1, 'SAMPLES')
+    machine.lines()
+    return [machine.mustWait(PEER), machine.mustWait(uuidOf(3))]
+  }
+  t.strictSame(waitsAfter(1_024), [false, false])
+  t.strictSame(waitsAfter(1), [true, false], 'a foreign peer confirms before it has read')
+  confirm(machine)
+  t.strictSame(waitsAfter(2_000), [false, false])
 })
 
 t.test('the diagnostics of a peer say why the program has to wait for it', async (t) => {

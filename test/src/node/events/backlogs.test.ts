@@ -38,15 +38,30 @@ for (const [name, read] of Object.entries(READERS)) {
     t.strictSame(codes, [])
   })
 
-  t.test(`${name} that handles nothing releases the sender after 30 s`, async (t) => {
-    const { simulation, ada, codes } = await flood(t, read)
-    await simulation.run(25_000)
-    t.ok(ada.congested())
-    await simulation.run(6_000)
-    t.notOk(ada.congested())
-    t.strictSame(codes, ['events-unhandled'])
+  t.test(`${name} that handles nothing is reported, and releases a lone sender`, async (t) => {
+    const { simulation, ada, bob, codes, release } = await flood(t, read)
+    await simulation.run(31_000)
+    t.strictSame([ada.congested(), codes], [true, ['events-unhandled']])
+    await simulation.runUntil(ada.drained(), { timeoutMs: 270_000 })
+
+    release()
+    await simulation.run(1_000)
+    t.strictSame(bob.problems(), [])
   })
 }
+
+t.test('a peer to which the program sends nothing is no reason to give up', async (t) => {
+  const { simulation, ada } = await flood(t, READERS['an async listener'])
+  const bystander = simulation.createLyre()
+  bystander.channel('other')
+  ada.channel('other')
+  ada.set('level', 1)
+  await Promise.all([bystander.start(), simulation.run(40_000)])
+  t.ok(ada.congested({ group: 'G' }))
+
+  ada.whisper(bystander.uuid, 'picture')
+  t.notOk(ada.congested({ group: 'G' }))
+})
 
 t.test('a sender waits no longer for a program that has exited', async (t) => {
   const { simulation, ada, bob } = await flood(t, READERS['an async listener'])
