@@ -30,6 +30,8 @@ interface Condition<Found> {
   readonly late: () => string | Error
   /** Called when the wait ends for any reason, unless the condition was met at once. */
   readonly ended?: () => void
+  /** The time from which the timeout counts, if that can become later than the call. */
+  readonly countsFrom?: () => number
   /** Whether it waits for peers to come, which is pointless once the node has begun to stop. */
   readonly isForPeers?: boolean
 }
@@ -66,7 +68,7 @@ export class Waiters {
    */
   wait<Found>(
     { signal, timeoutMs, site }: WaitLimits,
-    { poll, late, ended, isForPeers = false }: Condition<Found>,
+    { poll, late, ended, countsFrom, isForPeers = false }: Condition<Found>,
   ): Promise<Found> {
     checkSignal(signal)?.throwIfAborted()
     checkTimeout(timeoutMs)
@@ -82,7 +84,14 @@ export class Waiters {
 
     const origin = site ?? captureSite()
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.timer(() => waiter.attempt() || waiter.fail(late()))
+      let timeoutAt = this.#clock.now() + timeoutMs
+      const timer = this.#clock.timer(() => {
+        if (waiter.attempt()) return
+        const dueAt = timeoutAt
+        if (countsFrom !== undefined) timeoutAt = countsFrom() + timeoutMs
+        if (timeoutAt > dueAt) timer.set(timeoutAt)
+        else waiter.fail(late())
+      })
       const settled = () => {
         timer.set(Number.POSITIVE_INFINITY)
         stopListening()
@@ -117,7 +126,7 @@ export class Waiters {
       }
 
       this.#waiters.add(waiter)
-      timer.set(this.#clock.now() + timeoutMs)
+      timer.set(timeoutAt)
     })
   }
 

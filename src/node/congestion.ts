@@ -22,7 +22,9 @@ export class Congestion {
   readonly #flow: Flow
   readonly #clock: Clock
   readonly #driver: Driver
-  readonly #turns: WaitTurns
+  readonly #node: NodeContext
+  /** Undefined until the first call of drained(). */
+  #turns: WaitTurns | undefined
   /** When this turn of a sending loop has lasted too long. Undefined until the loop first asks. */
   #overdueAt: number | undefined
   /** Whether isCongested() has asked the loop to let the node work. */
@@ -34,11 +36,13 @@ export class Congestion {
     this.#flow = node.harmony.flow
     this.#clock = node.host.clock
     this.#driver = driver
-    this.#turns = new WaitTurns(node, driver)
+    this.#node = node
   }
 
   /** See `Lyre.congested()`. Loops call this for each message. */
   isCongested(uuid: Uuid | undefined, group: string | undefined, everyMember?: boolean): boolean {
+    // A new message must not overtake those of the tasks that have waited.
+    if (this.#turns?.isOwed(uuid, group)) return true
     if (this.#flow.isClear(uuid, group)) return this.#isTurnOverdue()
     const mustWait = this.#flow.handleAsked({ uuid, group, everyMember }, this.#driver.now())
     this.#driver.run()
@@ -46,13 +50,15 @@ export class Congestion {
   }
 
   /** See `Lyre.drained()`. */
-  async drained(question: Question, limits: WaitLimits): Promise<void> {
+  drained(question: Question, limits: WaitLimits): Promise<void> {
+    this.#turns ??= new WaitTurns(this.#node, this.#driver)
+    const turns = this.#turns
+    if (!this.#mustYield && !this.#isTurnOverdue()) return turns.wait(question, limits)
+
+    // A timer fires after the sockets have been read and written, while defer() may come sooner.
     const clock = this.#clock
-    if (this.#mustYield || this.#isTurnOverdue()) {
-      // A timer fires after the sockets have been read and written, while defer() may come sooner.
-      await new Promise<void>((resolve) => clock.timer(resolve).set(clock.now() + 1))
-    }
-    await this.#turns.wait(question, limits)
+    const yielded = new Promise<void>((resolve) => clock.timer(resolve).set(clock.now() + 1))
+    return yielded.then(() => turns.wait(question, limits))
   }
 
   /** It is true only once in TURN_MS_MAX, so a loop that skips messages loses few. */

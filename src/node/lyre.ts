@@ -766,7 +766,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * loop, so that no peer exceeds `limits.queueBytesMax` and is dropped. Also resolves if the peer
    * exits or the node stops. Waits end one at a time, so send right after yours.
    * @param options `everyMember`: as for congested(). `timeoutMs`: how long to wait, in
-   *   milliseconds. Default: forever.
+   *   milliseconds, while no other task gets a turn either. Default: forever.
    * @throws TimeoutError after `timeoutMs`; the signal's reason if it is aborted.
    */
   async drained(

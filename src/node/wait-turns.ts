@@ -2,6 +2,7 @@
 // one has gone on. So tasks that send right after their wait never form a burst.
 // Spec: links.md 5.6.
 
+import type { Uuid } from '../../protocol/base/bytes.ts'
 import { Queue } from '../../protocol/base/queue.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Question, Wait } from '../../protocol/peers/delivery/waits.ts'
@@ -18,6 +19,8 @@ export class WaitTurns {
   /** The calls that came during the turn of another task, and have not asked yet. */
   readonly #callers = new Queue<() => void>()
   #isTurnTaken = false
+  /** The wait that has ended, until its task goes on. */
+  #ended: Wait | undefined
   #isWatching = false
   /** A member that stops answering can end a wait without any event. */
   #pauseTimer: Timer | undefined
@@ -28,20 +31,38 @@ export class WaitTurns {
   }
 
   async wait(question: Question, limits: WaitLimits): Promise<void> {
-    const { harmony, host, notify } = this.#node
     if (this.#isTurnTaken) await new Promise<void>((resolve) => this.#callers.push(resolve))
     else this.#takeTurn()
 
+    // A loop may await this for each message.
+    const hasLimits = limits.signal !== undefined || limits.timeoutMs !== NEVER
+    if (hasLimits || !this.#node.harmony.flow.isClear(question.uuid, question.group))
+      await this.#awaitEnd(question, limits)
+  }
+
+  /** Whether a task that has waited for the same receivers is about to send. */
+  isOwed(uuid: Uuid | undefined, group: string | undefined): boolean {
+    const ended = this.#ended
+    return ended !== undefined && ended.uuid === uuid && ended.group === group
+  }
+
+  async #awaitEnd(question: Question, limits: WaitLimits): Promise<void> {
+    const { harmony, host, notify } = this.#node
     const wait = harmony.flow.beginWait(question, this.#driver.now())
     const own = new Waiters(host.clock, notify)
     if (wait !== undefined) this.#pending.set(wait, own)
     this.#driver.run()
 
-    const poll = (): true | undefined => !(wait && this.#pending.has(wait)) || undefined
-    const late = (): string => `messages still wait to be sent after ${limits.timeoutMs} ms`
+    const isPending = (): boolean => wait !== undefined && this.#pending.has(wait)
     try {
-      await own.wait(limits, { poll, late })
+      await own.wait(limits, {
+        poll: () => !isPending() || undefined,
+        late: () => `messages still wait to be sent after ${limits.timeoutMs} ms`,
+        // The time in which other tasks have their turns does not count.
+        countsFrom: () => harmony.flow.heldSince(wait as Wait),
+      })
     } finally {
+      if (this.#ended === wait) this.#ended = undefined
       if (wait && this.#pending.delete(wait)) this.#giveUp(wait)
     }
   }
@@ -60,6 +81,7 @@ export class WaitTurns {
 
   readonly #endTurn = (): void => {
     this.#isTurnTaken = false
+    this.#ended = undefined
     if (this.#pending.size > 0) this.#watch()
     const caller = this.#isTurnTaken ? undefined : this.#callers.shift()
     if (caller === undefined) return
@@ -95,6 +117,7 @@ export class WaitTurns {
     if (wait !== undefined) {
       const own = this.#pending.get(wait)
       this.#pending.delete(wait)
+      this.#ended = wait
       this.#takeTurn()
       own?.settle()
     }

@@ -55,11 +55,16 @@ export class SlowPrograms {
   }
 
   /** Whether the program of a peer holds ours up. */
-  slowsDown(peer: PeerRecord, question?: Question): boolean {
+  slowsDown(peer: PeerRecord, question: Question): boolean {
     if (this.behind.size === 0) return false
     const report = this.behind.get(peer)
-    if (report === undefined || (question?.pastCircle && this.#mayPass(report))) return false
-    return !report.isStuck || !this.#sendsToOthers(peer, question?.group)
+    if (report === undefined || (question.pastCircle && this.#mayPass(report))) return false
+    return !report.isStuck || !this.#sendsToOthers(peer, question.group)
+  }
+
+  /** Shouts under `keep-latest` may be lost, so they do not wait for a stuck peer. */
+  holdsLatest(peer: PeerRecord): boolean {
+    return this.behind.size > 0 && this.behind.get(peer)?.isStuck === false
   }
 
   /** The peers whose programs hold a wait up, with their reports. */

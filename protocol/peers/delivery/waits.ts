@@ -31,16 +31,22 @@ export interface Wait extends Question {
   pastCircle: boolean
 }
 
+interface Line {
+  readonly waits: LinkedQueue<Wait>
+  /** When its question last had no reason to wait. */
+  freeAt: number
+}
+
 export class Waits {
   /** The oldest first. */
   readonly all = new Set<Wait>()
   /** The number of the next wait. */
   begunCount = 0
-  readonly #lines = new Map<string, LinkedQueue<Wait>>()
+  readonly #lines = new Map<string, Line>()
 
   /** The first wait of each line, the oldest first. */
   firsts(): Wait[] {
-    const firsts = Array.from(this.#lines.values(), (line) => line.first as Wait)
+    const firsts = Array.from(this.#lines.values(), ({ waits }) => waits.first as Wait)
     return firsts.sort((one, other) => one.number - other.number)
   }
 
@@ -76,18 +82,32 @@ export class Waits {
     this.#joinLine(wait)
   }
 
+  /** A wait could end now, and so could each one behind it. */
+  handleFree(wait: Wait, now: number): void {
+    this.#lineOf(wait).freeAt = now
+  }
+
+  /** Since when a wait that has not ended has had a reason, and not only others in front of it. */
+  heldSince(wait: Wait): number {
+    return Math.max(wait.beganAt, this.#lineOf(wait).freeAt)
+  }
+
+  #lineOf(wait: Wait): Line {
+    return this.#lines.get(keyOf(wait)) as Line
+  }
+
   #joinLine(wait: Wait): void {
     const key = keyOf(wait)
-    const line = this.#lines.get(key) ?? new LinkedQueue()
-    line.push(wait)
+    const line = this.#lines.get(key) ?? { waits: new LinkedQueue(), freeAt: wait.beganAt }
+    line.waits.push(wait)
     this.#lines.set(key, line)
   }
 
   #leaveLine(wait: Wait): void {
     const key = keyOf(wait)
-    const line = this.#lines.get(key) as LinkedQueue<Wait>
-    line.delete(wait)
-    if (line.first === undefined) this.#lines.delete(key)
+    const line = this.#lines.get(key) as Line
+    line.waits.delete(wait)
+    if (line.waits.first === undefined) this.#lines.delete(key)
   }
 }
 

@@ -133,9 +133,20 @@ export class Flow {
    * (links.md 5.6).
    */
   endNextWait(now: number): Wait | undefined {
-    const wait = this.#state.waits.firsts().find((one) => !one.isPoll && this.#tryWait(one, now))
-    if (wait !== undefined) this.endWait(wait)
+    const { waits } = this.#state
+    const free = waits.firsts().filter((one) => !one.isPoll && !this.waitReason(one, now))
+    for (const one of free) waits.handleFree(one, now)
+
+    const [wait] = free
+    if (wait === undefined) return undefined
+    this.#notePass(wait)
+    this.endWait(wait)
     return wait
+  }
+
+  /** See `Waits.heldSince()`. A time limit counts from then. */
+  heldSince(wait: Wait): number {
+    return this.#state.waits.heldSince(wait)
   }
 
   endWait(wait: Wait): void {
@@ -181,14 +192,13 @@ export class Flow {
     if (wait === undefined) return true
     this.#announce(question, now)
     effects.push({ type: 'check-waits' })
-    return !this.#tryWait(wait, now)
+    if (this.waitReason(wait, now) !== undefined) return true
+    this.#notePass(wait)
+    return false
   }
 
-  /** @returns whether the wait may end, which the caller then has to let it do. */
-  #tryWait(wait: Wait, now: number): boolean {
-    if (this.waitReason(wait, now) !== undefined) return false
-    if (wait.pastCircle) this.#passedAtCount = this.#state.mailboxLimiter.liveCounts.sent
-    return true
+  #notePass({ pastCircle }: Wait): void {
+    if (pastCircle) this.#passedAtCount = this.#state.mailboxLimiter.liveCounts.sent
   }
 
   #announce(question: Question, now: number): void {

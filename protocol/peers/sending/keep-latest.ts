@@ -127,7 +127,7 @@ function mustWait(
 function mayBegin(state: PeerMachineState, peer: PeerRecord): boolean {
   const { mailbox } = peer
   if (mailbox.latest?.begun !== undefined || mailbox.full(CROWDED_SHARE)) return false
-  if (!peer.isUp || state.slowPrograms.slowsDown(peer)) return false
+  if (!peer.isUp || mailbox.isRefusing || state.slowPrograms.holdsLatest(peer)) return false
   return (mailbox.pieceWindow?.nextBytes(state.now) ?? 0) > 0
 }
 
@@ -174,7 +174,7 @@ function messageOf({ group, content }: Shout, bytes: number, senderGroup: string
 function requestConfirmation(state: PeerMachineState, peer: PeerRecord): void {
   const { latest, pieceWindow } = peer.mailbox
   // A peer that is behind says by itself when it has caught up.
-  if (state.slowPrograms.slowsDown(peer) && latest?.begun === undefined) return
+  if (state.slowPrograms.holdsLatest(peer) && latest?.begun === undefined) return
   if (pieceWindow?.isSplitting && pieceWindow.awaitsAnswer) return
   if (peer.canAnswerPing) sendZmtpPing(state, peer)
   else if (peer.isUp) requestZreConfirmation(state, peer)

@@ -44,7 +44,7 @@ export function linkReason(
   const boundBytes = bytes > LITTLE_BYTES ? boundOf(peer, linkCount) : undefined
   const isBeyondBound = boundBytes !== undefined && bytes > boundBytes
   if (!mailbox.congested && !isBeyondBound && !isFarAhead(peer)) return undefined
-  if (isNearLimit(peer)) return 'queue-limit'
+  if (isNearLimit(peer) || (mailbox.isRefusing && sender === undefined)) return 'queue-limit'
 
   // Half of the queue is a share too, because small limits are reached with few bytes.
   const shareBytes = Math.max(LITTLE_BYTES, SENDER_SHARE * (boundBytes ?? CONGESTED_BYTES_MAX))
@@ -192,7 +192,7 @@ export function mustKeep(
   bytes: number,
 ): boolean {
   const { mailbox } = peer
-  if (!peer.isUp || state.slowPrograms.slowsDown(peer)) return true
+  if (!peer.isUp || mailbox.isRefusing || state.slowPrograms.holdsLatest(peer)) return true
   if (mailbox.inFlight.bytesOf(senderOf(group)) === 0) return false
 
   // A peer that pauses has a queue too, however few bytes are in it.

@@ -93,6 +93,42 @@ async function nest(depth, act) {
   await (depth === 0 ? act() : nest(depth - 1, act))
 }
 
+t.test('the time limit of a wait does not count the turns of other tasks', async (t) => {
+  const { simulation, ada, bob, seen } = await pair(t)
+  simulation.setLink(ada, bob, { bandwidthBytes: 1_000_000 })
+  const send = async () => {
+    await ada.drained({ group: 'G', timeoutMs: 5_000 })
+    ada.shout('G', PICTURE.subarray(0, 300_000))
+  }
+  await simulation.runUntil(Promise.all(Array.from({ length: 60 }, send)))
+  await simulation.run(3_000)
+  t.equal(seen.received, 60)
+
+  simulation.pause(bob)
+  const results = await simulation.runUntil(Promise.allSettled(Array.from({ length: 60 }, send)))
+  t.match(results.at(-1), { reason: { name: 'TimeoutError' } })
+})
+
+t.test('a relay whose listener waits keeps the order of its messages', async (t) => {
+  const { simulation, ada, bob } = await pair(t, { group: 'IN' })
+  simulation.setLink(ada, bob, { bandwidthBytes: 100_000 })
+  const group = 'G'
+  const relayed = []
+  ada.on('shout', async ({ content }) => {
+    if (ada.congested({ group })) await ada.drained({ group })
+    relayed.push(text(content))
+  })
+  while (!ada.congested({ group })) ada.shout(group, PICTURE)
+  bob.shout('IN', 'first')
+  await simulation.run(100)
+
+  // One read ends the wait, and brings a new message.
+  bob.leave(group)
+  bob.shout('IN', 'second')
+  await simulation.run(100)
+  t.strictSame(relayed, ['first', 'second'])
+})
+
 t.test('a wait that is aborted leaves its turn to the next one', async (t) => {
   const { simulation, ada } = await pair(t)
   while (!ada.congested()) ada.shout('G', PICTURE)

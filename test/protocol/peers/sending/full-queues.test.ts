@@ -5,10 +5,13 @@ import { Machine, uuidOf } from '../../../support/harmony.ts'
 
 /** Peer 1 has a full queue. It is alone in ONE and FRESH, and shares BOTH with peer 2. */
 function withFullQueue(hello = {}) {
-  const overflow = new Map([['FRESH', 'drop-newest']])
+  const overflow = new Map([
+    ['FRESH', 'drop-newest'],
+    ['LATEST', 'keep-latest'],
+  ])
   const machine = new Machine({ limits: { queueBytesMax: 100_000 }, overflow })
   const { harmony } = machine
-  machine.enterLyre(1, { groups: ['ONE', 'BOTH', 'FRESH'], ...hello })
+  machine.enterLyre(1, { groups: ['ONE', 'BOTH', 'FRESH', 'LATEST'], ...hello })
   machine.enterLyre(2, { groups: ['BOTH'] })
   machine.stalled.add(1)
   for (let count = 0; count < 3; count++) harmony.shout('ONE', [new Uint8Array(45_000)], 0)
@@ -51,4 +54,17 @@ t.test('after a refusal, a queue takes nothing of the program until it is empty'
 
   while (mailbox.poll() !== undefined);
   t.strictSame([judge('ONE'), machine.count('burst-refused')], ['sent', 3])
+})
+
+t.test('a queue that refuses is congested, whoever has filled it, and can empty', async (t) => {
+  const { machine, harmony, judge } = withFullQueue()
+  const mailbox = harmony.mailbox(1)
+  judge('ONE')
+  harmony.whisper(uuidOf(1), [new Uint8Array(5_000)], 0, undefined, false, 'library')
+  for (let count = 0; count < 3; count++) mailbox.poll()
+  mailbox.confirm(mailbox.mark())
+  t.ok(machine.mustWait(uuidOf(1)))
+
+  machine.shout('LATEST')
+  t.ok(mailbox.latest?.has('LATEST'), 'a shout under keep-latest waits beside it')
 })

@@ -512,6 +512,18 @@ t.test(
   },
 )
 
+t.test(
+  'the latest shout waits for a slow program, but not a stuck one (links.md 8.2)',
+  async (t) => {
+    const machine = withMembers()
+    report(machine, 1, true)
+    shout(machine, 3, 'CAMERA')
+    t.strictSame(sent(machine), ['2:3'])
+    const stuck = { type: 'shout', group: BEHIND_GROUP, content: [Uint8Array.of(2)] }
+    t.match(machine.say(-1, stuck).join(), /send 1 shout CAMERA/)
+  },
+)
+
 t.test('1,024 messages are too many until a link is measured (links.md 5.2)', async (t) => {
   const machine = withMembers()
   machine.enter(3, { groups: ['SAMPLES'] })
