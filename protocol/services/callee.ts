@@ -2,6 +2,7 @@
 // answered. It runs no handlers itself. Spec: calls.md 3 and 4.
 
 import type { Uuid } from '../base/bytes.ts'
+import { ChurnMap } from '../base/churn-map.ts'
 import { Queue } from '../base/queue.ts'
 import type { Frames } from '../zre/zre.ts'
 import { HeldResults, withCopiedBytes } from './answer-copies.ts'
@@ -67,6 +68,8 @@ export class IncomingCall implements TimedCall {
   /** Of a stream: the sizes of the values that the caller has not taken, oldest first. */
   untaken: number[] | undefined
   untakenBytes = 0
+  /** What the owner of the callee keeps while the handler runs. */
+  run: object | undefined
 
   constructor(uuid: Uuid, message: CallerMessage & { readonly type: 'call' }, memoryBytes = 0) {
     this.uuid = uuid
@@ -110,7 +113,7 @@ export interface CalleeHandlers {
 }
 
 interface CallerRecord {
-  readonly calls: Map<number, IncomingCall>
+  readonly calls: ChurnMap<number, IncomingCall>
   memoryBytes: number
   remembered: RememberedCalls | undefined
 }
@@ -487,7 +490,7 @@ export class Callee {
     const { uuid, id } = call
     let caller = this.#callers.get(uuid)
     if (caller === undefined) {
-      caller = { calls: new Map(), memoryBytes: 0, remembered: undefined }
+      caller = { calls: new ChurnMap(), memoryBytes: 0, remembered: undefined }
       this.#callers.set(uuid, caller)
     }
 

@@ -2,6 +2,7 @@
 // retried or fails. Spec: calls.md 2.
 
 import type { Uuid } from '../base/bytes.ts'
+import { ChurnMap } from '../base/churn-map.ts'
 import { LinkedQueue } from '../base/linked-queue.ts'
 import type { QueuePosition } from '../base/queue-position.ts'
 import { RecentMap } from '../base/recent-map.ts'
@@ -192,7 +193,7 @@ interface CallerOptions {
 export class Caller {
   readonly servers: Servers
   readonly #handlers: CallerHandlers
-  readonly #calls = new Map<number, OutgoingCall>()
+  readonly #calls = new ChurnMap<number, OutgoingCall>()
   /** Queues of calls that wait for a server, one for each requested service and peer. */
   readonly #waiting = new Map<string, LinkedQueue<OutgoingCall>>()
   readonly #clocks = new Map<Uuid, CalleeClock>()

@@ -112,7 +112,6 @@ export class Runner {
    * The running calls. A WeakMap, so that an entry is freed when the callee drops a call whose
    * handler never returns.
    */
-  readonly #runs = new WeakMap<IncomingCall, Run>()
   #contexts: ContextStore | undefined
 
   /** @param changed called when the callee may have a call to start, or a new timeout. */
@@ -132,7 +131,7 @@ export class Runner {
   }
 
   abort(call: IncomingCall): void {
-    const run = this.#runs.get(call)
+    const run = runOf(call)
     if (run === undefined) return
     this.#meter.count('in', call, 'cancelled')
     HandlerContext.abort(run.context)
@@ -145,7 +144,7 @@ export class Runner {
 
   /** The node stops, so the handler should return soon (calls.md 8.3). */
   hurry(call: IncomingCall): void {
-    const run = this.#runs.get(call)
+    const run = runOf(call)
     if (run === undefined) return
     run.isHurried = true
     HandlerContext.abortSignal(run.context)
@@ -153,15 +152,15 @@ export class Runner {
 
   /** The peer that has made a call, also if it has exited since the call began. */
   callerOf(call: IncomingCall): Peer | undefined {
-    return this.#lyre.peer(call.uuid) ?? this.#runs.get(call)?.context.peer
+    return this.#lyre.peer(call.uuid) ?? runOf(call)?.context.peer
   }
 
   resume(call: IncomingCall): void {
-    this.#runs.get(call)?.wake?.()
+    runOf(call)?.wake?.()
   }
 
   reportBlocked(call: IncomingCall, isUnread: boolean): void {
-    const run = this.#runs.get(call)
+    const run = runOf(call)
     if (run === undefined) return
     const what = `${call.service}.${call.method}`
     const why = isUnread ? whyUnread : whyBlocked
@@ -197,7 +196,7 @@ export class Runner {
         return
       }
 
-      this.#runs.set(call, run)
+      call.run = run
       const args = validate(schema, call.args, 'arguments')
       call.isHeld = true
       if (isPromise(args)) {
@@ -350,7 +349,7 @@ export class Runner {
 
   #end(run: Run, given: Outcome): void {
     const { call, beganAt } = run
-    this.#runs.delete(call)
+    call.run = undefined
     HandlerContext.end(run.context)
     this.#failures.handleProgress(call)
     const now = this.#lyre.clock.now()
@@ -399,4 +398,9 @@ export class Runner {
       return this.#pacer.wait(call.uuid, context.signal)
     return this.#queues.turn(call.uuid, context.signal)
   }
+}
+
+/** A WeakMap would make each garbage collection slower while many calls run. */
+function runOf({ run }: IncomingCall): Run | undefined {
+  return run as Run | undefined
 }
