@@ -1,7 +1,7 @@
 // Checks the content of messages and turns it into frames.
 
-import { utf8 } from '../../protocol/base/bytes.ts'
 import { isFreed } from '../../protocol/base/free-buffer.ts'
+import { utf8InSlab } from '../../protocol/base/text-slab.ts'
 import { type Frames, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
 
@@ -29,12 +29,17 @@ const FREED =
  * @throws UsageError if the content has a wrong type or exceeds a limit.
  */
 export function framesOf(content: Content, limits: ContentLimits, objectAdvice = ''): Frames {
-  // The most common case.
-  if (content instanceof Uint8Array) {
-    const { length } = content
-    if (length > 0 && length <= limits.messageBytesMax - HEADER_BYTES_MAX) return [content]
+  // The most common cases.
+  const only = typeof content === 'string' ? utf8InSlab(content) : content
+  if (only instanceof Uint8Array) {
+    const { length } = only
+    if (length > 0 && length <= limits.messageBytesMax - HEADER_BYTES_MAX) return [only]
   }
-  const parts = typeof content === 'string' || ArrayBuffer.isView(content) ? [content] : content
+  return checkedFramesOf(only, limits, objectAdvice)
+}
+
+function checkedFramesOf(content: Content, limits: ContentLimits, objectAdvice: string): Frames {
+  const parts = ArrayBuffer.isView(content) ? [content] : content
   if (!Array.isArray(parts)) throw noContent(parts, objectAdvice)
   const { messageBytesMax, messageFramesMax } = limits
   if (parts.length >= messageFramesMax) {
@@ -45,7 +50,7 @@ export function framesOf(content: Content, limits: ContentLimits, objectAdvice =
 
   let bytes = HEADER_BYTES_MAX
   const frames = parts.map((part: unknown) => {
-    const frame = typeof part === 'string' ? utf8(part) : uint8Array(part)
+    const frame = typeof part === 'string' ? utf8InSlab(part) : uint8Array(part)
     if (frame === undefined) throw noContent(part, objectAdvice)
     if (frame.length === 0 && isFreed(frame)) throw new UsageError(FREED)
     bytes += frame.length

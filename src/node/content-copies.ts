@@ -38,7 +38,7 @@ export class ContentCopies {
   }
 }
 
-/** Strings need no copy, because Lyre has encoded them itself. */
+/** A large string needs no copy, because Lyre has encoded it into memory of its own. */
 function replaceGiven(
   frames: Uint8Array[],
   content: Content,
@@ -47,6 +47,8 @@ function replaceGiven(
   const parts: readonly unknown[] = Array.isArray(content) ? content : [content]
   const offset = frames.length - parts.length
   for (let index = offset; index < frames.length; index++) {
-    if (typeof parts[index - offset] !== 'string') frames[index] = copy(frames[index] as Uint8Array)
+    const frame = frames[index] as Uint8Array
+    if (typeof parts[index - offset] !== 'string' || !SendBuffers.isLarge(frame))
+      frames[index] = copy(frame)
   }
 }

@@ -1,9 +1,9 @@
 // Encodes and decodes the values of one typed group: as one frame of plain JSON where that delivers
 // them unchanged, because every program can read it, and otherwise as a call does.
 
-import { utf8 } from '../../../protocol/base/bytes.ts'
 import { jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
 import { type Path, toPlainData } from '../../../protocol/base/plain-data.ts'
+import { utf8InSlab } from '../../../protocol/base/text-slab.ts'
 import { decodeCallValue } from '../../../protocol/services/calls.ts'
 import { encodeExactShout, isExactShout } from '../../../protocol/services/exact-shouts.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
@@ -25,11 +25,13 @@ const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true })
 export class ShoutCodec {
   readonly #lyre: Lyre
   readonly #group: string
+  readonly #jsonBytesMax: number
   readonly #validators: KeyValidators
 
   constructor(lyre: Lyre, group: string, validators: KeyValidators) {
     this.#lyre = lyre
     this.#group = group
+    this.#jsonBytesMax = lyre.limits.jsonBytesMax
     this.#validators = validators
   }
 
@@ -92,11 +94,11 @@ export class ShoutCodec {
 
   #framesOf({ write: { sent, output }, dates }: JsonShout): Frames {
     if (dates.length > 0) warnOfDates(this.#lyre, `a shout to ${this.#group}`, dates, output)
-    return [utf8(JSON.stringify(sent))]
+    return [utf8InSlab(JSON.stringify(sent))]
   }
 
   #excessOf([first]: Frames): string | undefined {
-    const excess = first && jsonExcess(measureJson(first), this.#lyre.limits.jsonBytesMax)
+    const excess = first && jsonExcess(measureJson(first), this.#jsonBytesMax)
     return excess && `it has ${excess}`
   }
 }
