@@ -16,6 +16,7 @@ import {
   meetingTrial,
   memoryTrial,
   roundTripTrial,
+  type Scene,
   scaleTrial,
   startTrial,
   streamTrial,
@@ -84,7 +85,7 @@ const ALL = ['net', 'zeromq', 'libzmq', 'zenoh', 'zyre', 'mqtt']
 
 const WHISPER: Readonly<Record<number, Readonly<Record<string, number>>>> = {
   20: { zeromq: 25, libzmq: 1.2 },
-  100: { zeromq: 20, libzmq: 1.4, zyre: 60, mqtt: 60 },
+  100: { zeromq: 20, libzmq: 3, zenoh: 2, zyre: 60, mqtt: 60 },
   1024: { zeromq: 8, libzmq: 2.2 },
   10240: { zeromq: 2.5, libzmq: 2 },
   102400: { zeromq: 1.3, libzmq: 1 },
@@ -126,6 +127,18 @@ function shout(listeners: number, rivals: readonly string[]): Case {
     goals: () => (listeners < 100 ? times(RATE, { [ONE_WAY]: 0.8 }) : []),
     trial: (contestant, bytes) => streamTrial(contestant, { bytes, role: 'send', listeners }),
     beside: { name: ONE_WAY, trial: whisper },
+  }
+}
+
+/** The processor time of one interface, for Lyre only. */
+function costOf(about: string, unit: string, scene: Omit<Scene, 'bytes'>): Case {
+  return {
+    about,
+    sizes: [100],
+    rivals: [],
+    metrics: [{ unit, better: 'less' }],
+    goals: () => [],
+    trial: (contestant, bytes) => streamTrial(contestant, { ...scene, bytes }),
   }
 }
 
@@ -269,6 +282,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     goals: (bytes) => (bytes === 100 ? times(RATE, { zeromq: 2 }) : []),
     trial: (contestant, bytes) => streamTrial(contestant, { bytes, role: 'turn' }),
   },
+  'strings-row': costOf('whisper, with strings', 'sender ns', { role: 'send', style: 'strings' }),
+  'strings-turn': costOf('turn, with strings', 'sender ns', { role: 'turn', style: 'strings' }),
+  events: costOf('whisper, to a loop over events()', 'receiver ns', {
+    role: 'send',
+    style: 'events',
+  }),
+  'small-calls': costOf('calls, 256 in flight', 'both ns', { role: 'send', style: 'calls' }),
   'shout-8': shout(8, ['zyre', 'mqtt']),
   'shout-25': shout(25, ['zyre', 'mqtt']),
   // A hundred nodes of zyre.js in one process would need ten thousand sockets of libzmq.

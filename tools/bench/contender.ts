@@ -41,6 +41,8 @@ export interface Task {
   readonly sealed: boolean
   /** Whether senders do without a copy of their messages. Only for Lyre; libzmq always does. */
   readonly zeroCopy: boolean
+  /** Another interface than bytes and listeners. Only for Lyre. */
+  readonly style: 'strings' | 'events' | 'calls' | undefined
   /** Whether peers come and go before the measurement. Only for JavaScript. */
   readonly aged: boolean
   /** The build of Lyre. Only for Lyre. */
@@ -163,10 +165,12 @@ async function hear(contender: Contender, task: Task): Promise<void> {
   /** The rate of content that the handler received between two readings of the clock. */
   async function rate(): Promise<void> {
     await sleep(WARM_MS)
-    const from = { total, at: performance.now() }
+    const from = { total, at: performance.now(), usage: process.cpuUsage() }
     await sleep(COUNT_MS)
     const seconds = (performance.now() - from.at) / 1_000
-    tell('rate', { perSecond: (total - from.total) / seconds })
+    const count = total - from.total
+    const eachNs = (process.cpuUsage(from.usage).user * 1_000) / count
+    tell('rate', { perSecond: count / seconds, eachNs })
   }
   obey({ expect: (sentCount) => void settle(counts, sentCount) })
   tell('ready', { addresses: ends.map(({ address }) => address) })

@@ -6,6 +6,7 @@
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
+import { dirname } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Lyre, Peer } from 'lyre'
 import { acceptedBy } from './accepted-options.ts'
@@ -19,9 +20,11 @@ import {
   serve,
   type Task,
 } from './contender.ts'
+import { Build } from './doors/door.ts'
 
 const GROUP = 'BENCH'
 const FOUND_MS = 60_000
+const CALLS_IN_FLIGHT = 256
 
 function load({ lyre }: Task): Promise<typeof import('lyre')> {
   return import(pathToFileURL(lyre).href)
@@ -37,10 +40,59 @@ async function open(task: Task, index: number, hear: Hear): Promise<Lyre> {
     ...(sealed && { networkKey: NETWORK_KEY }),
     ...(logged && role === 'hear' && { headers: { 'X-ZRELOG': await collect() } }),
   })
-  lyre.on('whisper', ({ content }) => hear(content[0] as Uint8Array, index))
-  lyre.on('shout', ({ content }) => hear(content[0] as Uint8Array, index))
+  if (task.style === 'events') void readEvents(lyre, (content) => hear(content, index))
+  else if (task.style === 'calls' && role === 'hear') serveCalls(lyre, task, hear)
+  else {
+    lyre.on('whisper', ({ content }) => hear(content[0] as Uint8Array, index))
+    lyre.on('shout', ({ content }) => hear(content[0] as Uint8Array, index))
+  }
   await lyre.start()
   return lyre
+}
+
+async function readEvents(lyre: Lyre, hear: (content: Uint8Array) => void): Promise<void> {
+  for await (const event of lyre.events()) {
+    if (event.type === 'whisper') hear(event.content[0] as Uint8Array)
+  }
+}
+
+interface Sum {
+  add(one: number, other: number): number
+}
+
+function loadServices({ lyre }: Task): typeof import('lyre/services') {
+  return new Build(dirname(dirname(lyre))).load('./services')
+}
+
+function serveCalls(lyre: Lyre, task: Task, hear: Hear): void {
+  const { defineService, serve } = loadServices(task)
+  const content = new Uint8Array(task.bytes)
+  serve(lyre, defineService<Sum>('sum'), {
+    add(one, other) {
+      hear(content, 0)
+      return one + other
+    },
+  })
+}
+
+/** Each message is a small call. */
+function caller(lyre: Lyre, task: Task): End['send'] {
+  const { defineService, use } = loadServices(task)
+  const sum = use(lyre, defineService<Sum>('sum'))
+  let openCount = 0
+  let resume: (() => void) | undefined
+  const finish = (): void => {
+    openCount--
+    resume?.()
+    resume = undefined
+  }
+  return () => {
+    sum.add(openCount++, 1).then(finish, fail)
+    if (openCount < CALLS_IN_FLIGHT) return undefined
+    return new Promise<void>((resolve) => {
+      resume = resolve
+    })
+  }
 }
 
 /** Opens the nodes of this process, which has aged when it returns. */
@@ -98,9 +150,10 @@ function logger(lyre: Lyre, { address, send }: End): End {
   }
 }
 
-function whisperer(lyre: Lyre, peer: Peer): End['send'] {
+/** @param text is sent in place of each content. */
+function whisperer(lyre: Lyre, peer: Peer, text?: string): End['send'] {
   return (content) => {
-    if (lyre.whisper(peer, content) !== 1) fail('a whisper was queued to nobody')
+    if (lyre.whisper(peer, text ?? content) !== 1) fail('a whisper was queued to nobody')
     return lyre.congested({ peer }) ? lyre.drained({ peer }) : undefined
   }
 }
@@ -138,7 +191,9 @@ const contender: Contender = {
         }
         const { length } = task.addresses
         const [peer] = await lyre.waitForPeers(length, { group: GROUP, timeoutMs: FOUND_MS })
-        const send = length === 1 && peer ? whisperer(lyre, peer) : shouter(lyre, length)
+        if (task.style === 'calls') return { address: '', send: caller(lyre, task) }
+        const text = task.style === 'strings' ? 'x'.repeat(task.bytes) : undefined
+        const send = length === 1 && peer ? whisperer(lyre, peer, text) : shouter(lyre, length)
         const end = { address: '', send }
         return task.logged ? logger(lyre, end) : end
       }),

@@ -14,6 +14,7 @@ export interface Line {
   readonly reason?: string
   readonly addresses?: readonly string[]
   readonly perSecond?: number
+  readonly eachNs?: number
   readonly count?: number
   readonly p50Us?: number
   readonly p99Us?: number

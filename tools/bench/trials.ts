@@ -185,24 +185,31 @@ export interface Scene {
   readonly loaded?: boolean
   readonly sealed?: boolean
   readonly zeroCopy?: boolean
+  readonly style?: Task['style']
   /** Default: true. */
   readonly aged?: boolean
 }
 
 /**
- * Messages a second, received by all listeners together. Also the sender's processor time for each,
- * without that of the kernel.
+ * Messages a second, received by all listeners together. Also the processor time of both sides for
+ * each, without that of the kernel.
  */
 export function streamTrial(contestant: Contestant, scene: Scene): Promise<Values> {
   return withPrograms(async (start) => {
     const { listener, caller } = await open(contestant, scene, start)
     caller.tell('go')
-    const { perSecond } = await listener.told('rate')
+    const { perSecond, eachNs } = await listener.told('rate')
     caller.tell('stop')
     const { count, cpuMs } = await caller.told('sent')
     listener.tell('expect', Number(count))
     await listener.told('settled')
-    return { 'messages/s': Number(perSecond), 'sender ns': (Number(cpuMs) * 1e6) / Number(count) }
+    const senderNs = (Number(cpuMs) * 1e6) / Number(count)
+    return {
+      'messages/s': Number(perSecond),
+      'sender ns': senderNs,
+      'receiver ns': Number(eachNs),
+      'both ns': senderNs + Number(eachNs),
+    }
   })
 }
 
@@ -413,13 +420,15 @@ async function open(
     sealed = false,
     zeroCopy = false,
     aged = true,
+    style,
   }: Scene,
   start: Start,
 ): Promise<{ readonly listener: Program; readonly caller: Program }> {
   const { name } = contestant
   const broker = await openBroker(contestant, start)
   const logged = role === 'log'
-  const common = { bytes, loaded, sealed, zeroCopy, aged, logged, broker, lyre: '', addresses: [] }
+  const settings = { bytes, loaded, sealed, zeroCopy, style, aged, logged }
+  const common = { ...settings, broker, lyre: '', addresses: [] }
   const port = freePorts()
 
   const listener = start(
