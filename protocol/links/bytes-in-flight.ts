@@ -73,10 +73,13 @@ export class BytesInFlight {
     if (sender !== undefined) this.#named?.add(sender, -bytes - OVERHEAD_BYTES)
   }
 
-  /** A message is written. If it has waited, call remove() first. */
-  write({ bytes, sender }: CountedMessage): void {
+  /**
+   * A message is written. If it has waited, call remove() first.
+   * @param count how many messages have these bytes together.
+   */
+  write({ bytes, sender }: CountedMessage, count = 1): void {
     const start = this.#position
-    this.#position += bytes + OVERHEAD_BYTES
+    this.#position += bytes + count * OVERHEAD_BYTES
     if (sender !== undefined) this.#namedSenders().write(sender, start, this.#position)
   }
 

@@ -60,6 +60,7 @@ import { pingSuspects } from './rules/quiet-peer-pings.ts'
 import { notesFor } from './rules/session-notes.ts'
 import { Flow } from './sending/flow.ts'
 import { sendAllLatest, sendLatest, shoutLatest, timeLatest } from './sending/keep-latest.ts'
+import { OpenRow } from './sending/open-row.ts'
 import {
   estimateLink,
   requestZreConfirmation,
@@ -109,12 +110,15 @@ export interface RunningSync {
 export class Harmony {
   /** Says whether a sender has to wait. Its `handle...` methods are inputs of this machine. */
   readonly flow: Flow
+  /** Takes further small messages of the program, without an input for each. */
+  readonly row: OpenRow
   readonly #state: PeerMachineState
   #lastDeliveries: LastDeliveries | undefined
 
   constructor(options: HarmonyOptions) {
     this.#state = new PeerMachineState(options)
-    this.flow = new Flow(this.#state, (now, act) => {
+    this.row = new OpenRow(this.#state)
+    this.flow = new Flow(this.#state, this.row, (now, act) => {
       this.#begin(now)
       act()
       this.#applyExitsAndEntries()
@@ -418,6 +422,23 @@ export class Harmony {
     }
   }
 
+  /** Whether the last input was a whisper or shout for the program, which handleNext() can repeat. */
+  get expectsNext(): boolean {
+    return this.#state.lastSender !== undefined
+  }
+
+  /**
+   * Like handleMessage() for a message that equals the last one, except for its content and the
+   * next sequence. It has no effect, so the caller emits the event.
+   * @returns the sender.
+   */
+  handleNext(): Peer {
+    const peer = this.#state.lastSender as PeerRecord
+    peer.resumption.handleMessage()
+    peer.handleNextSequence()
+    return peer.view()
+  }
+
   /** A connection can take no more data now, or everything was written. */
   handleWritten(connection: ConnectionId, now: number): void {
     const state = this.#begin(now)
@@ -440,7 +461,7 @@ export class Harmony {
   /** Does everything that is due. Calling it too early is harmless. */
   handleTimeout(now: number): void {
     const state = this.#begin(now)
-    this.flow.handleTimeout(now)
+    if (now >= Math.min(state.circles.dueAt, state.slowReaders.dueAt)) this.flow.handleTimeout(now)
     if (state.now < state.wakeAt) return
     if (state.now >= state.sweepAt) sweep(state)
     for (const peer of state.probes.due(state.now)) handleNoAnswer(state, peer)
@@ -459,6 +480,10 @@ export class Harmony {
 
   #begin(now: number): PeerMachineState {
     const state = this.#state
+    const { row } = this
+    if (row.inputCount < 2) row.inputCount++
+    if (row.isOpen) row.close()
+    state.lastSender = undefined
     if (state.clock.advance(now, state.sweepAt)) state.probes.renew(state.now)
     return state
   }
@@ -702,6 +727,7 @@ export class Harmony {
 
   /** All messages so far, by outcome. */
   messages(): MessageCounts {
+    this.row.close()
     return this.#state.mailboxLimiter.counts()
   }
 
@@ -721,6 +747,7 @@ export class Harmony {
   } {
     const { peers, connections, dials, pendingConnections, counters } = this.#state
     const at = this.#state.peek(now)
+    this.row.close()
     return {
       peers: [...peers.values()]
         .filter((peer) => !peer.isSeed)
@@ -776,6 +803,7 @@ export class Harmony {
 
   /** What has to be delivered before stop(), or before the process exits. */
   get lastDeliveries(): LastDeliveries {
+    if (this.row.isOpen) this.row.close()
     this.#lastDeliveries ??= new LastDeliveries(this.#state)
     return this.#lastDeliveries
   }
@@ -786,6 +814,8 @@ export class Harmony {
    */
   stop(): void {
     const state = this.#state
+    this.row.close()
+    state.lastSender = undefined
     state.endpoint = undefined
     sendAllLatest(state)
 
@@ -829,11 +859,13 @@ export class Harmony {
   /** The mailbox to write to a connection. Undefined if nothing may be written. */
   mailbox(connection: ConnectionId): Mailbox | undefined {
     const peer = this.#state.connections.peerAt(connection)
+    if (this.row.isOpen) this.row.close()
     return connection === peer?.outboundId ? peer.mailbox : undefined
   }
 
   /** When to call handleTimeout(); Infinity if nothing waits. */
   pollTimeout(): number {
-    return Math.min(this.#state.clock.toCaller(this.#state.wakeAt), this.flow.pollTimeout())
+    const { clock, wakeAt, circles, slowReaders } = this.#state
+    return Math.min(clock.toCaller(wakeAt), circles.dueAt, slowReaders.dueAt)
   }
 }

@@ -92,6 +92,8 @@ export class PeerMachineState {
   readonly entering = new Set<PeerRecord>()
   /** Present peers that dials do not find. Each `enter` checks them, and removes the others. */
   readonly missing = new Set<PeerRecord>()
+  /** The peer whose whisper or shout for the program was the last input. */
+  lastSender: PeerRecord | undefined = undefined
   /** When to check all peers next. */
   sweepAt = NEVER
   /** The endpoint of this node; undefined while it is stopped. */

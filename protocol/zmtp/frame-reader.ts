@@ -383,6 +383,11 @@ export class FrameReader {
     return true
   }
 
+  /** Leaves the message that pair() has just found for the next call. */
+  unreadPair(): void {
+    this.#from = this.start - SHORT_HEADER_BYTES
+  }
+
   /** The second frame of the message that pair() found. */
   second(): Uint8Array {
     const start = this.#bodyStart
@@ -465,6 +470,19 @@ export class FrameReader {
       throw new WireError('zmtp.md 3.12', `this process has no memory for a frame of ${size} bytes`)
     }
     if (have > 0) gathered.body.set(body.subarray(0, have))
+  }
+}
+
+/** The frames of each message in bytes that contain only whole messages. */
+export function* messagesIn(bytes: Uint8Array): Generator<Uint8Array[]> {
+  const reader = new FrameReader()
+  let frames: Uint8Array[] = []
+  reader.add(bytes)
+  while (reader.next(bytes.length)) {
+    frames.push(reader.body())
+    if ((reader.flags & MORE) !== 0) continue
+    yield frames
+    frames = []
   }
 }
 

@@ -18,7 +18,7 @@ export const COPY_BYTES_MAX = 4_096
  * twice as large, up to the size of a few hundred small messages.
  */
 const CHUNK_BYTES_MIN = 256
-const CHUNK_BYTES_MAX = 65_536
+export const CHUNK_BYTES_MAX = 65_536
 /**
  * A pool of free chunks for all writers. Allocating a chunk takes as long as ten messages, and so
  * does garbage-collecting it. The pool is limited to what one busy connection uses while it waits
@@ -138,6 +138,12 @@ export class FrameWriter {
   /** Makes room for this many bytes, so that they leave in one write. */
   reserve(bytes: number): void {
     this.#ensureCapacity(bytes)
+  }
+
+  /** Like reserve(), for a chunk of the largest size, which comes from the pool. */
+  reserveChunk(): void {
+    this.#chunkBytes = CHUNK_BYTES_MAX
+    this.#ensureCapacity(CHUNK_BYTES_MAX)
   }
 
   /** Queues bytes as they are: encoded frames, or the greeting. */

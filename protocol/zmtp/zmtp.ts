@@ -155,7 +155,16 @@ export class ZmtpMessage {
   get frames(): readonly Uint8Array[] {
     return [this.octets.subarray(this.start, this.end), ...this.rest]
   }
+
+  takeFirstFrame({ octets, start, end }: FrameReader): void {
+    // Comparing is faster than storing the same value again.
+    if (this.octets !== octets) this.octets = octets
+    this.start = start
+    this.end = end
+  }
 }
+
+type FirstFrame = Pick<ZmtpMessage, 'octets' | 'start' | 'end'>
 
 type State =
   | { readonly type: 'greeting' | 'handshake'; readonly mechanism: Mechanism }
@@ -375,6 +384,24 @@ export class ZmtpConnection {
     const { error } = this.#state
     this.#state = ENDED_STATE
     return error && { type: 'closed', error }
+  }
+
+  /**
+   * A shortcut right after pollEvent() has returned a message, for a next one with two frames.
+   * @param follows says whether the first frame of that message is the expected one.
+   * @returns its second frame. Undefined if pollEvent() has to read what comes next.
+   */
+  pollFollower(follows: (last: FirstFrame, next: FirstFrame) => boolean): Uint8Array | undefined {
+    const input = this.#input
+    const message = this.#message
+    if (input === undefined || message === undefined) return undefined
+    if (!input.pair(this.#messageBytesMax)) return undefined
+    if (!follows(message, input)) {
+      input.unreadPair()
+      return undefined
+    }
+    message.takeFirstFrame(input)
+    return input.second()
   }
 
   /**
@@ -670,9 +697,7 @@ export class ZmtpConnection {
     const message = this.#message
 
     if (this.#framesCount === 0 && input.pair(this.#messageBytesMax)) {
-      if (message.octets !== input.octets) message.octets = input.octets
-      message.start = input.start
-      message.end = input.end
+      message.takeFirstFrame(input)
       message.rest = [input.second()]
       return message
     }
@@ -681,9 +706,7 @@ export class ZmtpConnection {
     if ((input.flags & COMMAND) !== 0) return this.#handleTraffic(input.body(), now)
 
     if (this.#framesCount === 0) {
-      message.octets = input.octets
-      message.start = input.start
-      message.end = input.end
+      message.takeFirstFrame(input)
       message.rest = NO_FRAMES
     } else if (this.#framesCount === 1) {
       // push() would allocate room for 17 frames, and most messages have two.

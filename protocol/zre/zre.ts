@@ -157,9 +157,7 @@ export function encodeZre(command: ZreCommand, sequence: number): Frames {
  */
 export function writeHeader(command: ZreCommand, sequence: number): Writer {
   if (command.type === 'whisper') {
-    const { octets } = whisperWriter
-    octets[SEQUENCE_AT] = sequence >>> 8
-    octets[SEQUENCE_AT + 1] = sequence
+    setSequence(whisperWriter.octets, 0, sequence)
     return whisperWriter
   }
 
@@ -190,6 +188,35 @@ export function writeHeader(command: ZreCommand, sequence: number): Writer {
   return writer
 }
 
+/** Changes the header frame that begins at `start`. A sequence above 65,535 wraps. */
+export function setSequence(octets: Uint8Array, start: number, sequence: number): void {
+  octets[start + SEQUENCE_AT] = sequence >>> 8
+  octets[start + SEQUENCE_AT + 1] = sequence
+}
+
+/** A header frame within the bytes that arrived, from `start` to before `end`. */
+interface HeaderFrame {
+  readonly octets: Uint8Array
+  readonly start: number
+  readonly end: number
+}
+
+/** Whether a header equals the one before it, except that its sequence is one higher. */
+export function isNextHeader(last: HeaderFrame, next: HeaderFrame): boolean {
+  const size = next.end - next.start
+  if (size !== last.end - last.start || sequenceOf(next) !== sequenceOf(last) + 1) return false
+  for (let index = 0; index < size; index++) {
+    if (index === SEQUENCE_AT) index++
+    else if (next.octets[next.start + index] !== last.octets[last.start + index]) return false
+  }
+  return true
+}
+
+export function sequenceOf({ octets, start }: HeaderFrame): number {
+  const at = start + SEQUENCE_AT
+  return (octets[at] as number) * 0x100 + (octets[at + 1] as number)
+}
+
 /** The frames that follow the header. */
 export function contentOf(command: ZreCommand): Frames {
   return command.type === 'whisper' || command.type === 'shout' ? command.content : NO_CONTENT
@@ -210,17 +237,10 @@ export function decodeZre(frames: Frames): ZreMessage {
  * Reads a message whose header is still within the bytes that arrived, from `start` to before
  * `end`.
  */
-export function decodeMessage(message: {
-  readonly octets: Uint8Array
-  readonly start: number
-  readonly end: number
-  readonly rest: Frames
-}): ZreMessage {
+export function decodeMessage(message: HeaderFrame & { readonly rest: Frames }): ZreMessage {
   const { octets, start, end, rest: content } = message
-  if (end - start === WHISPER_BYTES && isWhisper(octets, start)) {
-    const sequence = (octets[start + 4] as number) * 0x100 + (octets[start + 5] as number)
-    return { type: 'whisper', sequence, content: ownOf(content) }
-  }
+  if (end - start === WHISPER_BYTES && isWhisper(octets, start))
+    return { type: 'whisper', sequence: sequenceOf(message), content: ownOf(content) }
 
   const reader = new Reader(octets, 'zre.md 2.3', message)
   if (reader.u16() !== SIGNATURE) throw new WireError('zre.md 2.2', 'not a ZRE message')

@@ -27,8 +27,6 @@ export class BurstGuard {
   constructor(node: NodeContext, warnings: Warnings) {
     this.#node = node
     this.#warnings = warnings
-    node.lifecycle.onStop('end', () => this.#warnAtEnd())
-    node.lifecycle.onStop('exit', () => this.#warnAtEnd())
   }
 
   /**
@@ -47,7 +45,10 @@ export class BurstGuard {
       )
     }
 
-    this.#refusedCount++
+    if (this.#refusedCount++ === 0) {
+      for (const step of ['end', 'exit'] as const)
+        this.#node.lifecycle.current.onStop(step, () => this.#warnAtEnd())
+    }
     this.#recipients = verdict.recipients
     return false
   }

@@ -137,6 +137,18 @@ export class Driver {
     this.#isDraining = false
   }
 
+  /** Like #drain() for a message that has not passed the queue of effects. */
+  #emitNext(event: PeerEvent & { readonly type: 'whisper' | 'shout' }): void {
+    this.#isDraining = true
+    try {
+      this.#emit(this.#node.settings.copy ? copied(event) : event)
+    } catch (error) {
+      this.#node.host.surface(error)
+    }
+    this.#isDraining = false
+    if (!this.#node.harmony.idle) this.#drain()
+  }
+
   /** Keep this short. Each message passes here, and V8 inlines only small functions. */
   #execute(effect: Effect): void {
     const mesh = this.#running?.mesh
@@ -257,6 +269,17 @@ export class Driver {
         }
         this.#drain()
       },
+      expectsRow: () => harmony.expectsNext && !this.#isDraining,
+      nextInRow: (first, frame) => {
+        const peer = harmony.handleNext()
+        const content = [frame]
+        this.#emitNext(
+          first.type === 'whisper'
+            ? { type: 'whisper', peer, content }
+            : { type: 'shout', peer, group: first.group, content },
+        )
+      },
+      row: harmony.row,
       peerCommand: (connection, command, readAt) => {
         const now = this.#since(readAt)
         if (command.type === 'stopping') harmony.handleStopping(connection, now)

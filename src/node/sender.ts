@@ -3,7 +3,7 @@
 
 import { isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import type { Path } from '../../protocol/base/plain-data.ts'
-import { channelOfGroup, STOPPING_GROUP } from '../../protocol/channels/channels.ts'
+import { channelOfGroup, STOPPING_GROUP, TILDE } from '../../protocol/channels/channels.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { MessageCounts } from '../../protocol/peers/peer/queued-message.ts'
@@ -153,6 +153,9 @@ export class Sender {
     const uuid = target?.length === UUID_DIGITS ? target : this.uuidOf(peer)
     const frames = framesOf(content, node.settings.limits, OBJECT_IN_WHISPER)
     const harmony = this.#harmony
+    // A channel has to escape a whisper that begins with a tilde.
+    const isInRow = harmony.row.uuid === uuid && frames[0]?.[0] !== TILDE
+    if (isInRow && this.#addToRow(frames, content)) return 1
     if (harmony.peerCount(STOPPING_GROUP) > 0 && harmony.hasJoined(uuid, STOPPING_GROUP)) return 0
 
     const wrapped = this.channels?.wrap(uuid, frames) ?? frames
@@ -161,7 +164,10 @@ export class Sender {
       library: undefined,
       signal: undefined,
     })
-    if (count > 0) return count
+    if (count > 0) {
+      harmony.row.handleSent(uuid, undefined, frames, this.#hasProgram)
+      return count
+    }
 
     this.#noteIfLate()
     // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
@@ -171,6 +177,10 @@ export class Sender {
   shout(group: string, content: Content): number {
     const { rights, settings, usageWarnings } = this.#node
     const frames = framesOf(content, settings.limits, OBJECT_IN_SHOUT)
+    const { row } = this.#harmony
+    if (group !== undefined && row.group === group && this.#addToRow(frames, content))
+      return row.recipientCount
+
     // Check suspicious names even if the group has members: a peer's invalid UTF-8 can decode to a
     // name that is too long or empty.
     if (group === '' || group?.length > TEXT_BYTES_MAX / 3) checkGroup(group)
@@ -185,7 +195,10 @@ export class Sender {
       library: undefined,
       signal: undefined,
     })
-    if (count > 0) return count
+    if (count > 0) {
+      row.handleSent(undefined, group, frames, this.#hasProgram)
+      return count
+    }
 
     checkGroup(group)
     this.#noteIfLate()
@@ -193,8 +206,39 @@ export class Sender {
     return 0
   }
 
+  /** @returns false if the message has to take the way of send(). */
+  #addToRow(frames: Frames, content: Content): boolean {
+    const { row } = this.#harmony
+    // The time shows a long block, after which messages have to be held.
+    this.#driver.commandTime()
+    if (this.reunion.peers !== undefined || !row.add(frames)) return false
+    if (this.#node.hooks !== undefined) this.#showRow(frames, content)
+    return true
+  }
+
+  #showRow(frames: Frames, content: Content): void {
+    const { uuid, group, recipientCount: count } = this.#harmony.row
+    this.copies?.beforeSending(frames as Uint8Array[], content, count)
+    this.#showSent(uuid, group, frames, count)
+  }
+
+  /** Tells a simulation of a message. */
+  #showSent(
+    uuid: Uuid | undefined,
+    group: string | undefined,
+    content: Frames,
+    count: number,
+  ): void {
+    this.#node.hooks?.handleAction(
+      uuid === undefined
+        ? { type: 'shout', group: group as string, content, count }
+        : { type: 'whisper', uuid, content, count },
+    )
+  }
+
   /**
-   * Sends checked frames to the peer `uuid`, or else to `group`. Each message passes here.
+   * Sends checked frames to the peer `uuid`, or else to `group`. Each message outside a row passes
+   * here.
    * @throws BurstError if the program sends more at once than a queue can hold.
    */
   send(
@@ -226,14 +270,11 @@ export class Sender {
 
     // A message that waits raises this sum, also if it replaces another one.
     const unsentCount = messages.waiting + messages.dropped + messages.lost
-    let count: number
-    if (uuid === undefined) {
-      count = harmony.shout(group as string, frames, now, isTracked, library)
-      hooks?.handleAction({ type: 'shout', group: group as string, content: frames, count })
-    } else {
-      count = harmony.whisper(uuid, frames, now, how.signal, isTracked, library)
-      hooks?.handleAction({ type: 'whisper', uuid, content: frames, count })
-    }
+    const count =
+      uuid === undefined
+        ? harmony.shout(group as string, frames, now, isTracked, library)
+        : harmony.whisper(uuid, frames, now, how.signal, isTracked, library)
+    if (hooks !== undefined) this.#showSent(uuid, group, frames, count)
 
     if (isTracked && messages.waiting + messages.dropped + messages.lost > unsentCount) {
       copies?.afterQueueing(frames as Uint8Array[], content)

@@ -63,6 +63,8 @@ const QUIET_MS = 60_000
 
 /** More than `arrivalsMax`. */
 const CROWD = 10
+/** So many messages at once form a row. */
+const ROW_COUNT = 12
 const NO_HANDLERS: StreamHandlers = { open() {}, receive() {}, drain() {}, close() {} }
 const LARGE = new Uint8Array(60_000)
 
@@ -129,7 +131,9 @@ function contentOf(count: number): Uint8Array[] {
   const first = new Uint8Array(4)
   for (let index = 0; index < 4; index++) first[index] = count >>> (8 * index)
   const frames = [first]
-  for (let index = 0; index < count % 3; index++) {
+  // A receiver takes only messages of one frame as a row, so several of those follow each other.
+  const extraCount = count % 16 < 8 ? count % 3 : 0
+  for (let index = 0; index < extraCount; index++) {
     const large = count % 97 === 2
     frames.push(new Uint8Array(large ? 10_000 + count : count % 50).fill(count + index))
   }
@@ -292,6 +296,10 @@ class NodeTrial implements Trial {
   }
 
   #talk(random: Random): void {
+    if (random.once(8)) {
+      for (let count = 0; count < ROW_COUNT; count++) this.#talkBoth()
+      return
+    }
     if (random.once(2)) {
       this.#talkBoth()
       return

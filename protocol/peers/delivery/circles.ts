@@ -52,6 +52,8 @@ interface Turns {
 }
 
 export class Circles {
+  /** When to call check(). It may be early, because progress does not move it. */
+  dueAt = NEVER
   readonly #slowPrograms: SlowPrograms
   readonly #waits: Waits
   readonly #readers = new Map<Reader, Pace>()
@@ -59,7 +61,6 @@ export class Circles {
   /** Undefined while the readers move, or no wait is for a circle. */
   #turns: Turns | undefined
   #nextTurnsAt = -NEVER
-  #checkAt = NEVER
   /** Whether a wait has ended, and neither a new one has begun nor a reader has gone on since. */
   #hasWaitEnded = false
 
@@ -121,7 +122,7 @@ export class Circles {
       if (isInCircle && turns.bytes < ALLOWANCE_BYTES) turns.due.push(wait)
       this.#giveTurns(turns, 1)
     } else if (isInCircle && [...this.#readers.values()].some(hasPass)) this.#letPass([wait])
-    this.#checkAt = Math.min(this.#checkAt, this.#nextCheckAt(now))
+    this.dueAt = Math.min(this.dueAt, this.#nextCheckAt(now))
     return wait
   }
 
@@ -185,12 +186,7 @@ export class Circles {
   check(now: number): void {
     this.#endPollsBefore(now - POLL_GAP_MS)
     if (now >= this.#nextTurnsAt && this.isStanding(now)) this.#beginTurns(now)
-    this.#checkAt = this.#nextCheckAt(now)
-  }
-
-  /** When to call check(). It may be early, because progress does not move it. */
-  pollTimeout(): number {
-    return this.#checkAt
+    this.dueAt = this.#nextCheckAt(now)
   }
 
   #beginTurns(now: number): void {

@@ -28,10 +28,12 @@ interface Progress {
 }
 
 export class SlowReaders {
+  /** When to call handleTimeout(). It may be early, because progress does not move it. */
+  dueAt = NEVER
   readonly #all = new Map<Reader, Progress>()
 
   stageOf(reader: Reader): Progress['stage'] | undefined {
-    return this.#all.get(reader)?.stage
+    return this.#all.size === 0 ? undefined : this.#all.get(reader)?.stage
   }
 
   /** The largest backlog for which a sender may wait. */
@@ -58,10 +60,12 @@ export class SlowReaders {
   /** A reader has fallen behind, or has handled something. */
   handleWork(reader: Reader, now: number): void {
     this.#all.set(reader, { stage: 'behind', handledAt: now, workedAt: now })
+    this.dueAt = Math.min(this.dueAt, now + STUCK_MS)
   }
 
   remove(reader: Reader): void {
     this.#all.delete(reader)
+    if (this.#all.size === 0) this.dueAt = NEVER
   }
 
   /** In a pipeline, a reader stands still for as long as the next program needs to catch up. */
@@ -71,20 +75,17 @@ export class SlowReaders {
     }
   }
 
-  pollTimeout(): number {
-    return this.#all.size === 0 ? NEVER : Math.min(...Array.from(this.#all.values(), dueAt))
-  }
-
   /** @returns the readers that are given up now. */
   handleTimeout(now: number): Reader[] {
-    const due = [...this.#all].filter(([, progress]) => now >= dueAt(progress))
+    const due = [...this.#all].filter(([, progress]) => now >= dueAtOf(progress))
     for (const [, progress] of due)
       progress.stage = now >= progress.workedAt + PATIENCE_MS ? 'given-up' : 'stuck'
+    this.dueAt = Math.min(...Array.from(this.#all.values(), dueAtOf))
     return due.flatMap(([reader, { stage }]) => (stage === 'given-up' ? reader : []))
   }
 }
 
-function dueAt({ stage, workedAt }: Progress): number {
+function dueAtOf({ stage, workedAt }: Progress): number {
   if (stage === 'given-up') return NEVER
   return workedAt + (stage === 'behind' ? STUCK_MS : PATIENCE_MS)
 }

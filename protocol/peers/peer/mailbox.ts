@@ -14,6 +14,7 @@ import type { ZreCommand } from '../../zre/zre.ts'
 import { LatestShouts } from './latest-shouts.ts'
 import { CONGESTED_BYTES_MAX, type MailboxLimits, MessageQueue } from './message-queue.ts'
 import { isContent, type MessageCounts, type QueuedMessage } from './queued-message.ts'
+import type { Row } from './row.ts'
 import { TrackedSends } from './tracked-sends.ts'
 import { type Mark, WrittenMessages } from './written-messages.ts'
 
@@ -23,6 +24,8 @@ export interface Wire {
   readonly outputBytes: number
   /** Encodes a message with this sequence. */
   send(command: ZreCommand, sequence: number): void
+  /** Like send(), for all messages of a row. A wire without this method gets no rows. */
+  sendRow?(row: Row, firstSequence: number): void
   /** Encodes a ZMTP PING after the last message. */
   ping?(): void
 }
@@ -160,22 +163,15 @@ export class Mailbox {
    * @returns whether the caller has to start a write.
    */
   push(message: QueuedMessage, isOfProgram = false): boolean {
-    const queue = this.#queue
     const written = this.#written
-    if (isOfProgram) {
-      const { tracked } = this
-      tracked.messageCount =
-        tracked.message > written.settled.contents ? tracked.messageCount + 1 : 1
-      tracked.message = written.contentCount + queue.contentCount + 1
-    }
+    if (isOfProgram) this.#track(1)
 
     // Only messages of the application have bytes, so isContent() is needed only for empty ones.
     const isCounted = message.bytes > 0 || isContent(message)
     if (isCounted) this.#hasContentSincePing = true
 
     const wire = this.#wire
-    const isNext = queue.count === 0 && this.#isOpen && this.#hello === undefined
-    if (isNext && wire !== undefined && wire.outputBytes < this.#wireBytesMax) {
+    if (this.#isNext && wire !== undefined && wire.outputBytes < this.#wireBytesMax) {
       if (isCounted) {
         this.#counts.sent++
         if (message.sender === undefined)
@@ -185,13 +181,49 @@ export class Mailbox {
       wire.send(message, written.sequence)
       if (message.isTimed || this.isPingDue) wire.ping?.()
     } else {
-      queue.push(message)
+      this.#queue.push(message)
     }
 
     this.#newBytes += weightOf(message)
     if (this.#newBytes < NEW_BYTES_MAX) return false
     this.#newBytes = 0
     return true
+  }
+
+  /**
+   * The most bytes in flight that push() would give straight to the wire, without a PING or a
+   * request to write. If it is above 0, a write is pending.
+   */
+  get rowBytesMax(): number {
+    const wire = this.#wire
+    if (!this.#isNext || wire?.sendRow === undefined) return 0
+    const wireBytes = this.#wireBytesMax - wire.outputBytes
+    return Math.min(wireBytes, NEW_BYTES_MAX - this.#newBytes, this.#bytesUntilPing)
+  }
+
+  /** Like push() for each message of a row that is shorter than `rowBytesMax`. */
+  pushRow(row: Row, isOfProgram: boolean): void {
+    const { count, bytes } = row
+    if (isOfProgram) this.#track(count)
+    this.#hasContentSincePing = true
+    this.#counts.sent += count
+    this.inFlight.programBytes += bytes + count * OVERHEAD_BYTES
+    this.#wire?.sendRow?.(row, this.sequence + 1)
+    this.#written.addRow(row)
+    this.#newBytes += bytes + count * MESSAGE_BYTES
+  }
+
+  /** Whether a new message of the application would be the next one to leave. */
+  get #isNext(): boolean {
+    return this.#queue.count === 0 && this.#isOpen && this.#hello === undefined
+  }
+
+  /** A stop has to wait for the next `count` messages. */
+  #track(count: number): void {
+    const { tracked } = this
+    const isUnconfirmed = tracked.message > this.#written.settled.contents
+    tracked.messageCount = isUnconfirmed ? tracked.messageCount + count : count
+    tracked.message = this.#written.contentCount + this.#queue.contentCount + count
   }
 
   /**
@@ -469,6 +501,15 @@ export class Mailbox {
     if (bytesSincePing < unconfirmedBytes / PINGS_PER_WINDOW) return false
     if (unconfirmedBytes <= CONGESTED_BYTES_MAX && !this.estimate?.isQueued) return false
     return bytesSincePing >= (this.estimate?.pingBytes ?? PING_BYTES_ASSUMED)
+  }
+
+  /** `isPingDue` stays false for fewer further bytes than this. */
+  get #bytesUntilPing(): number {
+    const { position, unconfirmedBytes } = this.inFlight
+    const pingBytes = this.estimate?.pingBytes ?? PING_BYTES_ASSUMED
+    const gapBytes = Math.max(pingBytes, unconfirmedBytes / PINGS_PER_WINDOW)
+    const burstBytes = this.estimate?.isQueued ? 0 : CONGESTED_BYTES_MAX - unconfirmedBytes
+    return Math.max(burstBytes, gapBytes - (position - this.#written.markedBytes))
   }
 
   /**

@@ -259,6 +259,11 @@ export class PeerRecord {
     return this.outbound.state === 'dialling' ? 'dialling' : 'discovered'
   }
 
+  /** A message with the next sequence has come, and that has not wrapped. */
+  handleNextSequence(): void {
+    this.wantSequence++
+  }
+
   /** Our program sends the peer a message. */
   handleProgramSend({ now }: { readonly now: number }): void {
     if (this.firstSentAt === -NEVER) this.firstSentAt = now

@@ -5,6 +5,7 @@
 import type { BytesInFlight } from '../../links/bytes-in-flight.ts'
 import type { ZreCommand } from '../../zre/zre.ts'
 import type { MessageCounts, QueuedMessage } from './queued-message.ts'
+import type { Row } from './row.ts'
 
 /**
  * A position in everything that was written: how many messages, and how many of them came from the
@@ -79,6 +80,16 @@ export class WrittenMessages {
       this.#newestPing = { number: ++this.pingCount, mark: this.mark() }
       this.#oldestPing ??= this.#newestPing
     }
+  }
+
+  /** Like add() for each message of a row. */
+  addRow(row: Row): void {
+    const { count } = row
+    this.sequence = (this.sequence + count) & 0xffff
+    this.count += count
+    this.contentCount += count
+    this.#counts.unconfirmed += count
+    this.#inFlight.write(row, count)
   }
 
   /** The HELLO of an epoch has the sequence 1. */

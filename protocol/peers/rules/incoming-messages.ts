@@ -43,12 +43,14 @@ export function handleCommand(
   switch (message.type) {
     case 'whisper':
       state.effects.push({ type: 'whisper', peer: peer.view(), content: message.content })
+      state.lastSender = peer
       break
 
     case 'shout':
       if (state.groups.own.has(message.group)) {
         const { group, content } = message
         state.effects.push({ type: 'shout', peer: peer.view(), group, content })
+        state.lastSender = peer
       } else {
         handleUnjoinedShout(state, peer, message)
       }

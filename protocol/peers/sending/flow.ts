@@ -15,6 +15,7 @@ import type { WaitReason } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { announceWait, checkReaders, hasNewLoad, isExcused, tell } from './backlog-reports.ts'
 import { judge, type Verdict } from './full-queues.ts'
+import type { OpenRow } from './open-row.ts'
 import { linkReason, programReason } from './wait-reason.ts'
 
 /** So much may wait for the peers to come back after a long block. */
@@ -25,6 +26,7 @@ export class Flow {
   /** The memory of the messages that the node holds back after a long block (harmony.md 4.18). */
   heldBytes = 0
   readonly #state: PeerMachineState
+  readonly #row: OpenRow
   readonly #input: (now: number, act: () => void) => void
   /** The count of sent messages when a wait last passed a circle. */
   #passedAtCount = -1
@@ -34,8 +36,13 @@ export class Flow {
   #isStuck = false
 
   /** @param input runs something that may send as an input of the peer machine. */
-  constructor(state: PeerMachineState, input: (now: number, act: () => void) => void) {
+  constructor(
+    state: PeerMachineState,
+    row: OpenRow,
+    input: (now: number, act: () => void) => void,
+  ) {
     this.#state = state
+    this.#row = row
     this.#input = input
   }
 
@@ -60,6 +67,9 @@ export class Flow {
     const state = this.#state
     if (state.slowPrograms.behind.size > 0 || state.circles.hasPolls) return false
     if (this.heldBytes > HELD_BYTES_MAX) return false
+    // A row ends before any of its recipients is congested.
+    const row = this.#row
+    if (row.isOpen && row.uuid === uuid && row.group === group) return true
     return programReason(state, uuid, group, EVERY_MEMBER) === undefined
   }
 
@@ -266,15 +276,9 @@ export class Flow {
     effects.push({ type: 'stuck', isStuck: this.#isStuck })
   }
 
-  // Time. The peer machine calls these.
-
-  pollTimeout(): number {
-    return Math.min(this.#state.circles.pollTimeout(), this.#state.slowReaders.pollTimeout())
-  }
-
+  /** The peer machine calls this when `dueAt` of the circles or of the readers has come. */
   handleTimeout(now: number): void {
     const { slowReaders, circles } = this.#state
-    if (now < this.pollTimeout()) return
     if (circles.hasLongWait(now)) slowReaders.handleLongWait(now)
     for (const reader of slowReaders.handleTimeout(now)) circles.removeReader(reader)
     this.#check(now)

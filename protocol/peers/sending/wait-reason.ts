@@ -4,7 +4,8 @@
 // Spec: links.md 4 to 6.
 
 import type { Uuid } from '../../base/bytes.ts'
-import type { Sender } from '../../links/bytes-in-flight.ts'
+import { NEVER } from '../../base/time.ts'
+import { OVERHEAD_BYTES, type Sender } from '../../links/bytes-in-flight.ts'
 import { assumedBoundBytes } from '../../links/link-estimate.ts'
 import { FRESH_MS, LITTLE_BYTES, SHARED_WINDOW_BYTES_MIN } from '../../links/links.ts'
 import { isNearLimit } from '../delivery/mailbox-limiter.ts'
@@ -43,7 +44,7 @@ export function linkReason(
   // No bound is below LITTLE_BYTES, so an idle link needs no calculation.
   const boundBytes = bytes > LITTLE_BYTES ? boundOf(peer, linkCount) : undefined
   const isBeyondBound = boundBytes !== undefined && bytes > boundBytes
-  if (!mailbox.congested && !isBeyondBound && !isFarAhead(peer)) return undefined
+  if (!mailbox.congested && !isBeyondBound && spareCountOf(peer) >= 0) return undefined
   if (isNearLimit(peer) || (mailbox.isRefusing && sender === undefined)) return 'queue-limit'
 
   // Half of the queue is a share too, because small limits are reached with few bytes.
@@ -52,11 +53,20 @@ export function linkReason(
   return mailbox.congested ? 'queue-limit' : 'link'
 }
 
-/** Until a link has been measured, nothing shows how long its peer needs for a message. */
-function isFarAhead(peer: PeerRecord): boolean {
+/** How many more bytes may go straight to the wire before any sender could have to wait. */
+export function roomBeforeWait(state: PeerMachineState, peer: PeerRecord): number {
+  const boundBytes = boundOf(peer, state.presentCount) ?? NEVER
+  return Math.min(boundBytes - peer.mailbox.inFlight.bytes, OVERHEAD_BYTES * spareCountOf(peer))
+}
+
+/**
+ * How many more messages may be in flight. Until a link has been measured, nothing shows how long
+ * its peer needs for a message.
+ */
+function spareCountOf(peer: PeerRecord): number {
   const { mailbox } = peer
-  if (mailbox.estimate?.isMeasured || !peer.resumable) return false
-  return mailbox.contentCount - mailbox.settledContentCount > UNMEASURED_MESSAGES_MAX
+  if (mailbox.estimate?.isMeasured || !peer.resumable) return NEVER
+  return UNMEASURED_MESSAGES_MAX - (mailbox.contentCount - mailbox.settledContentCount)
 }
 
 /**

@@ -457,7 +457,15 @@ export abstract class MeshConnection
   /** Frees the memory of an unfinished message, because the connection has left the mesh. */
   stopReading(): void {}
 
-  /** Queues a message and counts it. All sent messages pass through here. */
+  /**
+   * A shortcut right after a whisper or shout, for the next message of the same row.
+   * @returns its only content frame. Undefined if poll() has to read what comes next.
+   */
+  pollRow(): Uint8Array | undefined {
+    return undefined
+  }
+
+  /** Queues a message and counts it. All sent messages pass through here, except those of rows. */
   send(command: ZreCommand, sequence: number): void {
     const bytes = this.queue(command, sequence)
     const { sent, tap } = this.owner

@@ -14,6 +14,7 @@ import { FairSlots } from '../../../protocol/base/fair-slots.ts'
 import type { ConnectionChange, Continuation } from '../../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
 import type { Mailbox } from '../../../protocol/peers/peer/mailbox.ts'
+import type { OpenRow } from '../../../protocol/peers/sending/open-row.ts'
 import type { PeerCommand } from '../../../protocol/zmtp/zmtp.ts'
 import type { ZreMessage } from '../../../protocol/zre/zre.ts'
 import { CLOSED_BY_PEER } from '../../host/close-reasons.ts'
@@ -56,6 +57,8 @@ export interface MeshOptions extends ConnectionOptions {
   readonly progressMs: number
 }
 
+type Content = Extract<ZreMessage, { readonly type: 'whisper' | 'shout' }>
+
 /**
  * The callbacks of the mesh. Commands such as dial(), write() and close() call only `mailbox`,
  * `sessionWith`, `written` and `rearmTimer` before they return, so the peer machine can give them
@@ -70,6 +73,12 @@ export interface MeshHandlers {
    */
   activity(id: ConnectionId, now: number, isUnfinished: boolean): void
   message(id: ConnectionId, message: ZreMessage, now: number): void
+  /** Whether the last message was a whisper or shout after which nextInRow() may be called. */
+  expectsRow(): boolean
+  /** Like message(), for one that differs from `first` only in its content and its sequence. */
+  nextInRow(first: Content, frame: Uint8Array): void
+  /** The row that the program is sending. mailbox() closes it. */
+  readonly row: Pick<OpenRow, 'isOpen' | 'encodedBytes' | 'close'>
   peerCommand(id: ConnectionId, command: PeerCommand, now: number): void
   /** A batch of reading has ended. A held or throttled connection may have more messages. */
   batchRead(): void
@@ -563,11 +572,13 @@ export class Mesh {
    */
   #read(connection: MeshConnection, now: number, firstBatchCount = 2): void {
     const { clock } = this.#host
+    const { row } = this.#handlers
     const fairness = this.#readFairness
     let costMax = fairness.leftOf(connection, now)
     let cost = 0
     let batchEndCost = firstBatchCount * MESSAGE_COST
     let batchAt = now
+    let last: Content | undefined
 
     while (connection.input === 'reading' && !connection.isThrottled && connection.live) {
       if (cost === batchEndCost) {
@@ -584,9 +595,22 @@ export class Mesh {
         break
       }
 
+      // Most reads have one message, so only a second one makes a row likely.
+      if (last !== undefined && cost > MESSAGE_COST) {
+        const countMax = (Math.min(batchEndCost, costMax) - cost) / MESSAGE_COST
+        const count = this.#readRow(connection, last, countMax)
+        cost += count * MESSAGE_COST
+        if (count >= countMax) continue
+        last = undefined
+        if (count > 0) continue
+      }
+
+      // The answer to a PING must not overtake what the program has sent.
+      if (row.isOpen) row.close()
       const event = connection.poll(now)
       if (event === undefined) break
       cost += MESSAGE_COST
+      last = event.type === 'whisper' || event.type === 'shout' ? event : undefined
       switch (event.type) {
         case 'ready':
         case 'pong':
@@ -726,6 +750,22 @@ export class Mesh {
     }
   }
 
+  /** @returns how many further messages of the row of `first` were delivered. */
+  #readRow(connection: MeshConnection, first: Content, countMax: number): number {
+    const { traffic, tap } = this.#options
+    const handlers = this.#handlers
+    const received = traffic.received[first.type]
+    let count = 0
+    for (; count < countMax && tap === undefined && handlers.expectsRow(); count++) {
+      const frame = connection.pollRow()
+      if (frame === undefined) break
+      received.messages++
+      received.bytes += connection.messageBytes
+      handlers.nextInRow(first, frame)
+    }
+    return count
+  }
+
   #handleMessage(connection: MeshConnection, message: ZreMessage, now: number): void {
     const { id, messageBytes: bytes } = connection
     // Bytes that are still unread belong to another message.
@@ -774,7 +814,8 @@ export class Mesh {
   }
 
   readonly #dirtyBytes = () => {
-    let bytes = 0
+    const { row } = this.#handlers
+    let bytes = row.isOpen ? row.encodedBytes : 0
     for (const { outputBytes } of this.#dirty) bytes += outputBytes
     return bytes
   }

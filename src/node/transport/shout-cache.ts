@@ -6,6 +6,8 @@ import { ZmtpConnection, type ZmtpMessage } from '../../../protocol/zmtp/zmtp.ts
 import {
   decodeMessage,
   SEQUENCE_AT,
+  sequenceOf,
+  setSequence,
   writeHeader,
   type ZreCommand,
   type ZreMessage,
@@ -49,20 +51,14 @@ export function encodeShout(shout: Shout, sequence: number): EncodedShout | unde
     const bytes = head.size + contentBytes
     encoded = { shout, octets: ZmtpConnection.encode(content, head, bytes), bytes }
   }
-  const { octets } = encoded
-  octets[FRAME_HEADER_BYTES + SEQUENCE_AT] = sequence >>> 8
-  octets[FRAME_HEADER_BYTES + SEQUENCE_AT + 1] = sequence
+  setSequence(encoded.octets, FRAME_HEADER_BYTES, sequence)
   return encoded
 }
 
 /** Decodes a message, reusing the group name of the last shout if the header matches. */
 export function decodeWithGroup(message: ZmtpMessage): ZreMessage {
   const { octets, start, end, rest: content } = message
-  if (isSameGroup(message)) {
-    const at = start + SEQUENCE_AT
-    const sequence = (octets[at] as number) * 0x100 + (octets[at + 1] as number)
-    return { type: 'shout', sequence, group, content }
-  }
+  if (isSameGroup(message)) return { type: 'shout', sequence: sequenceOf(message), group, content }
   const decoded = decodeMessage(message)
   if (decoded.type === 'shout') {
     headerBytes = end - start

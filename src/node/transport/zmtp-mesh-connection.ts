@@ -6,6 +6,8 @@ import type { Claim } from '../../../protocol/devices/device.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
 import type { ResendableMessages } from '../../../protocol/peers/peer/mailbox.ts'
 import { isContent } from '../../../protocol/peers/peer/queued-message.ts'
+import type { Row } from '../../../protocol/peers/peer/row.ts'
+import { messagesIn } from '../../../protocol/zmtp/frame-reader.ts'
 import {
   AcceptingMechanism,
   DiallingMechanism,
@@ -18,6 +20,7 @@ import {
   decodeIdentity,
   decodeZre,
   encodeIdentity,
+  isNextHeader,
   writeHeader,
   type ZreCommand,
   type ZreMessage,
@@ -104,6 +107,8 @@ class ZmtpMeshConnection extends MeshConnection {
   #session: SessionMechanism | undefined
   #terms: SessionTerms | undefined
   readonly #messageBytesMax: number
+  /** The size of the header frame of the last message. */
+  #headerBytes = 0
 
   constructor(
     owner: ConnectionOwner,
@@ -188,8 +193,15 @@ class ZmtpMeshConnection extends MeshConnection {
     }
   }
 
+  override pollRow(): Uint8Array | undefined {
+    const frame = this.zmtp.pollFollower(isNextHeader)
+    if (frame !== undefined) this.messageBytes = this.#headerBytes + frame.length
+    return frame
+  }
+
   #decode(event: ZmtpMessage): ZreMessage | ConnectionEvent {
-    this.messageBytes = bytesWith(event.end - event.start, event.rest)
+    this.#headerBytes = event.end - event.start
+    this.messageBytes = bytesWith(this.#headerBytes, event.rest)
     try {
       return decodeWithGroup(event)
     } catch (error) {
@@ -211,6 +223,21 @@ class ZmtpMeshConnection extends MeshConnection {
     const bytes = bytesWith(head.size, content)
     this.zmtp.send(content, head)
     return bytes
+  }
+
+  sendRow(row: Row, firstSequence: number): void {
+    const { sent, tap } = this.owner
+    sent[row.type].messages += row.count
+    sent[row.type].bytes += row.frameBytes
+    const encoded = row.encode(firstSequence)
+    this.zmtp.sendEncoded(encoded)
+    if (tap === undefined) return
+
+    // The tap may keep the frames.
+    for (const frames of messagesIn(encoded.slice())) {
+      const message = decodeZre(frames)
+      tap({ direction: 'out', connection: this.id, message, bytes: bytesWith(0, frames) })
+    }
   }
 
   protected encodePing(number: number): void {

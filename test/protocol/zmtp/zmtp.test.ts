@@ -661,3 +661,16 @@ t.test('a closed connection keeps, reads and returns nothing (zmtp.md 6.3)', asy
   t.equal(connection.pollEvent(1e9), undefined)
   t.notOk(connection.ready)
 })
+
+t.test('a follower is taken only if it is expected, and stays unread otherwise', async (t) => {
+  const connection = readyConnection()
+  const take = (isExpected) => connection.pollFollower(() => isExpected)
+  t.equal(take(true), undefined)
+
+  const pairs = [1, 2, 3].map((number) => Uint8Array.of(1, 1, 9, 0, 1, number))
+  connection.handleBytes(concat(...pairs), 0)
+  connection.pollEvent(0)
+  t.strictSame([take(true), take(false)], [Uint8Array.of(2), undefined])
+  t.strictSame(eventsOf(connection)[0].frames, [Uint8Array.of(9), Uint8Array.of(3)])
+  t.equal(take(true), undefined)
+})

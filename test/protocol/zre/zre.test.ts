@@ -18,6 +18,7 @@ import {
   HELLO_HEADERS_MAX,
   type Headers,
   type Hello,
+  isNextHeader,
   TEXT_BYTES_MAX,
   writeHeader,
   type ZreCommand,
@@ -436,4 +437,16 @@ t.test('each peer gets its own content without frames', async (t) => {
     decoded.content.push(new Uint8Array(1))
     t.same(rest, [], 'not to whoever reads for all')
   }
+})
+
+t.test('the next header of a row differs only in its sequence, which is one higher', async (t) => {
+  const headerOf = (group, sequence) => {
+    const [octets] = encodeZre({ type: 'shout', group, content: [] }, sequence)
+    return { octets, start: 0, end: octets.length }
+  }
+  const follows = (group, sequence) => isNextHeader(headerOf('A', 255), headerOf(group, sequence))
+  t.strictSame(
+    [follows('A', 256), follows('A', 257), follows('B', 256), follows('AB', 256)],
+    [true, false, false, false],
+  )
 })

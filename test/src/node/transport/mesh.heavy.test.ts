@@ -86,6 +86,8 @@ class Tested {
           this.told.push(`${connection} ${message.type} ${message.sequence}`)
           this.act(connection, message)
         },
+        expectsRow: () => false,
+        row: { isOpen: false },
         batchRead: () => {
           this.heardCount++
         },
