@@ -55,7 +55,7 @@ export class Lifecycle {
   stop(linger: Linger, close: (run: Run, readers: RunningWork[]) => Promise<void>): Promise<void> {
     const readers = [...this.#tasks.of('call')].flatMap((task) => task() ?? [])
     const run = this.latest
-    if (run.isCleaningUp) run.endCleanup()
+    run.endCleanup()
     if (run.stage === 'idle' || run.linger !== undefined) return this.jobs.take(async () => {})
 
     run.requestStop(linger)

@@ -6,6 +6,8 @@
  * - `opening`: the node opens its sockets.
  * - `searching`: it meets the running nodes, and holds its program's events back.
  * - `running`: start() has resolved.
+ * - `cleaning-up`, `cleaning-up-announced`: the stop has begun, but the program's own handler of a
+ *   signal may still use the node.
  * - `finishing`: the stop waits for the program's work, and for peers to confirm it.
  * - `announced`: the same, after the program has got the event `stop`.
  * - `leaving`, `leaving-announced`: the node says goodbye and closes its sockets.
@@ -17,6 +19,8 @@ export type Stage =
   | 'opening'
   | 'searching'
   | 'running'
+  | 'cleaning-up'
+  | 'cleaning-up-announced'
   | 'finishing'
   | 'announced'
   | 'leaving'
@@ -32,6 +36,8 @@ export type RunEvent =
   | 'requeue'
   | 'search'
   | 'start'
+  | 'clean-up'
+  | 'cleaned-up'
   | 'finish'
   | 'announce'
   | 'leave'
@@ -42,8 +48,10 @@ const CHANGES: Readonly<Record<Stage, Partial<Record<RunEvent, Stage>>>> = {
   idle: { call: 'queued' },
   queued: { open: 'opening', finish: 'cancelled' },
   opening: { search: 'searching', start: 'running', fail: 'idle', requeue: 'queued' },
-  searching: { start: 'running' },
-  running: { finish: 'finishing' },
+  searching: { start: 'running', 'clean-up': 'cleaning-up' },
+  running: { finish: 'finishing', 'clean-up': 'cleaning-up' },
+  'cleaning-up': { announce: 'cleaning-up-announced', 'cleaned-up': 'finishing' },
+  'cleaning-up-announced': { 'cleaned-up': 'announced' },
   finishing: { announce: 'announced', leave: 'leaving' },
   announced: { leave: 'leaving-announced' },
   leaving: { announce: 'leaving-announced', end: 'ended' },

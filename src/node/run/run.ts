@@ -38,9 +38,7 @@ export class Run {
   awaited: (() => string[]) | undefined
   /** Whether the stop has used up the time that it has after a signal. */
   isOverdue = false
-  /** Whether the program's own handler of a signal may still use the node. */
-  isCleaningUp = false
-  /** How long that has lasted, once it is over. */
+  /** How long the program's own handler of a signal could use the node, once that is over. */
   cleanupMs = 0
   readonly #tasks: StopTasks
   readonly #clock: Clock
@@ -58,14 +56,18 @@ export class Run {
   /** Whether peers can reach the node: from the search of start() to the goodbye. */
   get isOnline(): boolean {
     const { stage } = this
-    return (
-      stage === 'running' || stage === 'searching' || stage === 'finishing' || stage === 'announced'
-    )
+    if (stage === 'running' || stage === 'searching') return true
+    return stage === 'finishing' || stage === 'announced' || this.isCleaningUp
   }
 
   /** Whether the program has got the event `stop`, although the stop is still under way. */
   get isAnnounced(): boolean {
-    return this.stage === 'announced' || this.stage === 'leaving-announced'
+    return this.stage.endsWith('announced')
+  }
+
+  /** Whether the program's own handler of a signal may still use the node. */
+  get isCleaningUp(): boolean {
+    return this.stage.startsWith('cleaning-up')
   }
 
   /** Whether a signal of the operating system, such as SIGINT, has asked for the end. */
@@ -101,15 +103,15 @@ export class Run {
 
   /** The stop waits for this promise, or until the program calls stop() itself. */
   awaitCleanup(cleanup: Promise<void>): void {
-    this.isCleaningUp = true
+    this.change('clean-up')
     this.#cleanupBeganAt = this.#clock.now()
     void cleanup.then(() => this.endCleanup())
   }
 
   endCleanup(): void {
-    if (this.isCleaningUp) this.cleanupMs = this.#clock.now() - this.#cleanupBeganAt
-    this.isCleaningUp = false
-    this.#waiters.settle()
+    if (!this.isCleaningUp) return
+    this.cleanupMs = this.#clock.now() - this.#cleanupBeganAt
+    this.change('cleaned-up')
   }
 
   /**

@@ -1,30 +1,36 @@
-// Stops a run. Shutdown.stop() lists the steps in their order, and stop-deadlines.ts says how long
-// each of them may take. Features, libraries and loops add tasks to the steps
-// (run/stop-tasks.ts).
+// Stops a run. Shutdown lists the steps in their order, and stop-deadlines.ts says how long each of
+// them may take. Features, libraries and loops add tasks to the steps (run/stop-tasks.ts).
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { Owed } from '../../../protocol/peers/last-deliveries.ts'
+import type { DeliveryWatch, Owed } from '../../../protocol/peers/last-deliveries.ts'
 import { onAbort } from '../../base/abort-signals.ts'
 import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
 import { createWarning } from '../../base/warn.ts'
+import type { Timer } from '../../host/host.ts'
 import type { NodeCore } from '../node-core.ts'
 import type { Run } from '../run/run.ts'
-import type {
-  DeliveryLimits,
-  ReportUnsent,
-  RunningWork,
-  StopHook,
-  StopTask,
-} from '../run/stop-tasks.ts'
-import type { MeshApi } from '../transport/simulation-hooks.ts'
+import type { ReportUnsent, RunningWork, StopTask } from '../run/stop-tasks.ts'
 import { countWaitingMessages, withdraw } from './last-messages.ts'
-import { BRIEF_MS, type StopDeadlines } from './stop-deadlines.ts'
+import { BRIEF_MS, type Limit, type LimitName, type StopDeadlines } from './stop-deadlines.ts'
 import type { UnsentWarning } from './unsent-warning.ts'
 
-/**
- * The part of the brief time that rounds and calls get before hooks and libraries end their work.
- */
-const GRACE_SHARE = 1 / 3
+interface Step {
+  readonly name: string
+  readonly limit: LimitName
+  /** It returns a promise if it keeps to its limit by itself. */
+  readonly begin: (limit: Limit) => Wait | Promise<unknown> | undefined
+}
+
+interface Wait {
+  readonly isDone: () => boolean
+  /** The names of what a long wait is for. A signal of the operating system limits such a wait. */
+  readonly awaited?: (() => string[]) | undefined
+  /** @param reason why the wait has given up, if it has. */
+  readonly end?: (reason: unknown) => void
+}
+
+/** Loops, streams and libraries may be waiting for a node whose start has failed. */
+const OFFLINE_STEPS = ['grace', 'libraries', 'handlers', 'unrepeatable', 'stores']
 
 /** The stop of one run. */
 export class Shutdown {
@@ -33,44 +39,62 @@ export class Shutdown {
   readonly #deadlines: StopDeadlines
   readonly #warning: UnsentWarning
   readonly #report: ReportUnsent = (unsent) => this.#warning.handleStop(unsent)
+  readonly #announcement: Timer
+  readonly #hurry = new AbortController()
+  readonly #hurryTimer: Timer
+  readonly #hookTimeout = new AbortController()
+  readonly #hookCalls: RunningWork[] = []
+  readonly #ended = new Set<RunningWork>()
+  #rounds: RunningWork[] = []
+  /** The rounds, and the requests that may finish. */
+  #handlers: RunningWork[] = []
+  #confirmations: DeliveryWatch | undefined
+  #unconfirmed: [late: Owed[], exited: Owed[]] = [[], []]
 
   constructor(node: NodeCore, run: Run, deadlines: StopDeadlines, warning: UnsentWarning) {
     this.#node = node
     this.#run = run
     this.#deadlines = deadlines
     this.#warning = warning
+    this.#announcement = node.host.clock.timer(() => this.#announce())
+    this.#hurryTimer = node.host.clock.timer(() => this.#hurry.abort())
   }
 
   /**
-   * A step that runs out of time ends, and the next one begins.
    * @param readers the results of the step `call`.
    * @param awaitsRequests whether running requests of peers may finish.
    */
   async stop(readers: readonly RunningWork[], awaitsRequests: boolean): Promise<void> {
-    const { host, driver } = this.#node
-    const { network } = this.#run
-    const deadlines = this.#deadlines
+    const steps: Step[] = [
+      // Readers finish what they have taken while everything still works.
+      { name: 'readers', limit: 'forReaders', begin: () => this.#follow(readers) },
+      { name: 'grace', limit: 'forGrace', begin: () => this.#endWork(awaitsRequests) },
+      { name: 'cleanup', limit: 'forCleanup', begin: () => this.#letProgramCleanUp() },
+      // A handler may still use a library, but it may also wait for one to close.
+      { name: 'libraries', limit: 'brief', begin: (limit) => this.#callHooks('flush', limit) },
+      { name: 'handlers', limit: 'forHandlers', begin: () => this.#letHandlersReturn() },
+      { name: 'unrepeatable', limit: 'forUnrepeatable', begin: () => this.#letJobsFinish() },
+      // Peers get the entries of a store only while it is open.
+      { name: 'reunion', limit: 'forSharing', begin: () => this.#awaitReunion() },
+      { name: 'share', limit: 'forSharing', begin: () => this.#share() },
+      { name: 'stores', limit: 'brief', begin: (limit) => this.#closeStores(limit) },
+      // Hooks may have produced more, and a young node meets its peers only now.
+      { name: 'deliver', limit: 'brief', begin: (limit) => this.#handOver(limit) },
+      { name: 'last reunion', limit: 'forSharing', begin: () => this.#awaitReunion() },
+      { name: 'last share', limit: 'forSharing', begin: () => this.#share() },
+      { name: 'held messages', limit: 'brief', begin: () => void this.#node.sender.reunion.end() },
+      // A peer closes its connections soon after our goodbye, which would cut off what is still on
+      // its way. So peers confirm it first (harmony.md 6.6 to 6.8).
+      ...this.#confirmationSteps(),
+      // The log comes last, so that it has the warnings of all other steps.
+      { name: 'losses', limit: 'brief', begin: () => this.#warnOfLosses() },
+      { name: 'log', limit: 'forLog', begin: () => this.#deliverLog() },
+      { name: 'goodbye', limit: 'forGoodbye', begin: (limit) => this.#sayGoodbyeAndClose(limit) },
+    ]
+
+    const hasNetwork = this.#run.network !== undefined
     this.#run.change('finish')
-    // Loops, streams and libraries may be waiting for a node whose start has failed.
-    if (network === undefined) {
-      await this.#endWork(awaitsRequests)
-      return this.#end()
-    }
-
-    await this.#letReadersFinish(readers)
-    const announcement = host.clock.timer(() => this.#announce())
-    if (deadlines.isPatient) announcement.set(driver.now() + BRIEF_MS)
-
-    await this.#askForeignPeersDuring(this.#endWork(awaitsRequests))
-    await this.#askForeignPeersDuring(this.#handOver(deadlines.brief()))
-    await this.#share()
-    this.#node.sender.reunion.end()
-    const { late, exited } = await this.#awaitConfirmations()
-    if (deadlines.allowsTime) this.#warning.handleUnconfirmed(late, exited)
-    await this.#deliverLog(deadlines.forLog())
-    await this.#sayGoodbyeAndClose(network.mesh)
-
-    announcement.set(NEVER)
+    await this.#take(steps.filter(({ name }) => hasNetwork || OFFLINE_STEPS.includes(name)))
     this.#end()
   }
 
@@ -79,154 +103,124 @@ export class Shutdown {
    * @returns false if some of them may be lost.
    */
   async flush(): Promise<boolean> {
-    const { late, exited } = await this.#awaitConfirmations()
-    return ![...late, ...exited].some(({ messageCount }) => messageCount > 0)
+    await this.#take(this.#confirmationSteps())
+    return !this.#unconfirmed.flat().some(({ messageCount }) => messageCount > 0)
+  }
+
+  #confirmationSteps(): Step[] {
+    return [
+      { name: 'peers', limit: 'brief', begin: () => this.#askPeers() },
+      { name: 'recipients', limit: 'forRecipients', begin: () => this.#awaitRecipients() },
+    ]
+  }
+
+  /** A step that runs out of time ends, and the next one begins. */
+  async #take(steps: readonly Step[]): Promise<void> {
+    for (const step of steps) {
+      const limit = this.#deadlines[step.limit]()
+      const wait = step.begin(limit)
+      if (wait instanceof Promise) {
+        this.#askForeignPeers()
+        await wait
+      } else if (wait) {
+        const isOver = wait.isDone() || (wait.awaited !== undefined && limit.timeoutMs === 0)
+        const reason = isOver ? undefined : await this.#waitFor(wait, limit)
+        wait.end?.(reason)
+      }
+    }
+  }
+
+  /** @returns why it has given up, if it has. */
+  async #waitFor({ isDone, awaited }: Wait, limit: Limit): Promise<unknown> {
+    const run = this.#run
+    const poll = (): true | undefined => isDone() || (awaited && run.isOverdue) || undefined
+    this.#askForeignPeers()
+    run.awaited = awaited
+    try {
+      await this.#node.waiters.wait(limit, { poll, late: () => LATE })
+      return undefined
+    } catch (reason) {
+      // The stop goes on in any case. wait() throws at once if the signal is aborted already.
+      return reason
+    } finally {
+      run.awaited = undefined
+      if (limit.isExtra) this.#deadlines.restart()
+    }
+  }
+
+  /**
+   * A step that waits may use up all the time for sending. So peers that are not Lyre nodes get
+   * their confirming PING now, and can answer it meanwhile.
+   */
+  #askForeignPeers(): void {
+    if (!this.#run.isOnline) return
+    this.#node.harmony.lastDeliveries.askForeignPeers()
+    this.#node.driver.run()
   }
 
   // The steps.
 
-  /** A timeout gives no warning here, because the feed reports it. */
-  async #letReadersFinish(readers: readonly RunningWork[]): Promise<void> {
-    const limits = this.#deadlines.forReaders()
-    if (readers.length === 0 || limits.timeoutMs === 0) return
-    const running = this.#follow(readers)
-    await this.#waitLong(() => running().length === 0, limits, running)
-    this.#deadlines.restart()
-  }
+  /** Ends the loops of the program, and refuses further requests. */
+  #endWork(awaitsRequests: boolean): Wait {
+    if (this.#deadlines.isPatient) {
+      const now = this.#node.driver.now()
+      this.#announcement.set(now + BRIEF_MS)
+      this.#hurryTimer.set(now + this.#deadlines.brief().timeoutMs)
+    }
 
-  /** A long stop emits its event early, because programs switch their outputs off there. */
-  #announce(): void {
-    const run = this.#run
-    if (run.isAnnounced || run.network === undefined) return
-    if (!run.isCleaningUp) this.#endWaitsForPeers()
-    run.change('announce')
-    this.#node.events.emitStop()
-    withdraw(this.#node)
-  }
-
-  #endWaitsForPeers(): void {
-    this.#node.waiters.reject(STOPPED, { onlyForPeers: true })
-  }
-
-  /**
-   * A step that has to wait may use up all the time for sending. So peers that are not Lyre nodes
-   * get their confirming PING now, and can answer it before #awaitConfirmations() runs.
-   * @param step undefined if it has nothing to wait for.
-   */
-  #askForeignPeersDuring(step: Promise<unknown> | undefined): Promise<unknown> | undefined {
-    if (step === undefined) return undefined
-    this.#node.harmony.lastDeliveries.askForeignPeers()
-    this.#node.driver.run()
-    return step
-  }
-
-  /**
-   * Ends the loops and calls of the program, and lets all libraries send what they have queued.
-   * @returns a promise that never rejects; undefined if there is neither a loop nor a library.
-   */
-  #endWork(awaitsRequests: boolean): Promise<void> | undefined {
-    const run = this.#run
-    const urges = { hurry: new AbortController(), graceEnd: new AbortController() }
-    const rounds = [...run.tasksOf('rounds')].flatMap((task) => task() ?? [])
-    const requests = [...run.tasksOf('requests')]
-      .flatMap((task) => task(urges.hurry.signal, urges.graceEnd.signal) ?? [])
+    const graceEnd = new AbortController()
+    this.#rounds = [...this.#run.tasksOf('rounds')].flatMap((task) => task() ?? [])
+    const requests = [...this.#run.tasksOf('requests')]
+      .flatMap((task) => task(this.#hurry.signal, graceEnd.signal) ?? [])
       .map((ended) => ({ name: 'a running call', ended }))
-    const work = [...rounds, ...requests, ...run.tasksOf('flush'), ...run.tasksOf('stores')]
-    if (work.length === 0 && !run.isCleaningUp) return undefined
-    return this.#runHooks(rounds, awaitsRequests ? requests : [], urges)
-  }
-
-  async #runHooks(
-    rounds: readonly RunningWork[],
-    requests: readonly RunningWork[],
-    { hurry, graceEnd }: Readonly<Record<'hurry' | 'graceEnd', AbortController>>,
-  ): Promise<void> {
-    const deadlines = this.#deadlines
-    const runningRounds = this.#follow(rounds)
-    const runningRequests = this.#follow(requests)
-    const running = (): string[] => [...runningRounds(), ...runningRequests()]
-    const haveEnded = (): boolean => running().length === 0
-    const timeout = new AbortController()
-    const calls: RunningWork[] = []
-    const callHooks = (step: 'flush' | 'stores'): void => {
-      const { timeoutMs } = deadlines.brief()
-      const context = { signal: timeout.signal, timeoutMs, isSignalled: this.#run.isSignalled }
-      for (const task of this.#run.tasksOf(step))
-        calls.push({ name: step, ended: this.#callHook(task, context) })
-    }
-
-    // A handler may still use a library, but it may also wait for one to close.
-    if (!haveEnded()) await this.#waitUntil(haveEnded, deadlines.brief(GRACE_SHARE))
-    graceEnd.abort(STOPPED)
-    const handlersEnd = haveEnded() ? undefined : this.#letHandlersReturn(running, hurry)
-    if (this.#run.isCleaningUp) await this.#letProgramCleanUp(handlersEnd, () => callHooks('flush'))
-    callHooks('flush')
-    if (handlersEnd !== undefined) await handlersEnd
-    const jobs = [...this.#run.tasksOf('unrepeatable')].flatMap((task) => task() ?? [])
-    if (jobs.length > 0) await this.#letJobsFinish(jobs)
-    const sharing = this.#share()
-    if (sharing !== undefined) await sharing
-    callHooks('stores')
-
-    const runningHooks = this.#follow(calls)
-    const haveHooksEnded = (): boolean => runningHooks().length === 0
-    const reason = await this.#waitUntil(haveHooksEnded, deadlines.brief())
-    const [lateRound] = runningRounds()
-    if (deadlines.allowsTime) {
-      if (lateRound !== undefined) this.#warn(describeLate(lateRound))
-      else if (!haveHooksEnded()) this.#warn(LATE)
-    }
-    if (!haveHooksEnded()) timeout.abort(reason)
+    this.#handlers = [...this.#rounds, ...(awaitsRequests ? requests : [])]
+    return { isDone: this.#follow(this.#handlers).isDone, end: () => graceEnd.abort(STOPPED) }
   }
 
   /**
    * The program's own handler of a signal may use the node and its libraries, but the event `stop`
    * does not wait for it.
-   * @param callHooks is called if the process exits meanwhile, as many handlers make it do.
    */
-  async #letProgramCleanUp(
-    handlersEnd: Promise<void> | undefined,
-    callHooks: () => void,
-  ): Promise<void> {
+  #letProgramCleanUp(): Wait | undefined {
     const run = this.#run
-    const deadlines = this.#deadlines
+    if (!run.isCleaningUp) return undefined
+    // Many handlers exit the process.
     const leaveExit = run.onStop('exit', () => {
       leaveExit()
-      callHooks()
+      this.#callHooks('flush', this.#deadlines.brief())
     })
-    void Promise.resolve(handlersEnd).then(() => run.isCleaningUp && this.#announce())
-    await this.#waitUntil(() => !run.isCleaningUp, { signal: deadlines.signal, timeoutMs: NEVER })
-    leaveExit()
-    if (run.isAnnounced) this.#endWaitsForPeers()
-    deadlines.restart()
+
+    const ends = this.#handlers.map(({ ended }) => ended)
+    void Promise.allSettled(ends).then(() => run.isCleaningUp && this.#announce())
+    const end = (): void => {
+      leaveExit()
+      if (run.isAnnounced) this.#endWaitsForPeers()
+    }
+    return { isDone: () => !run.isCleaningUp, awaited: () => this.#running(this.#handlers), end }
   }
 
-  /**
-   * Waits until each kept value, entry, edit and log record has reached one peer that needs it.
-   * @returns undefined if there is nothing to wait for.
-   */
-  #share(): Promise<void> | undefined {
-    const deadlines = this.#deadlines
-    const { network } = this.#run
-    if (network === undefined || !(deadlines.isPatient || deadlines.isProlonged)) return undefined
+  #letHandlersReturn(): Wait {
+    const { isDone, awaited } = this.#follow(this.#handlers)
+    const end = (): void => this.#hurryTimer.set(NEVER)
+    return { isDone, awaited: this.#deadlines.isPatient ? awaited : undefined, end }
+  }
 
-    // If the program has named a `lingerMs`, the stores need a part of it to close.
-    const limits = deadlines.isPatient
-      ? deadlines.forRecipients()
-      : deadlines.brief(1 - GRACE_SHARE)
+  /** A timeout gives no warning here, because the worker names its jobs. */
+  #letJobsFinish(): Wait {
+    return this.#follow([...this.#run.tasksOf('unrepeatable')].flatMap((task) => task() ?? []))
+  }
+
+  /** After a block of the program, its messages wait until the node has met its peers again. */
+  #awaitReunion(): Wait | undefined {
+    if (!this.#deadlines.awaitsHolders) return undefined
     const { reunion } = this.#node.sender
-    if (reunion.peers !== undefined) {
-      return this.#waitLong(
-        () => reunion.peers === undefined,
-        limits,
-        () => reunion.awaited(),
-      ).then(() => {
-        reunion.end()
-        if (deadlines.isPatient) deadlines.restart()
-        return this.#share()
-      })
-    }
+    const isDone = (): boolean => reunion.peers === undefined
+    return { isDone, awaited: () => reunion.awaited(), end: () => reunion.end() }
+  }
 
+  /** Waits until each kept value, entry, edit and log record has reached the peers that need it. */
+  #share(): Wait | undefined {
+    if (!this.#deadlines.awaitsHolders) return undefined
     const sharings = [...this.#run.tasksOf('share')].flatMap((task) => task())
     const awaited = (): string[] => {
       const names = sharings.flatMap((sharing) => sharing.awaited())
@@ -235,96 +229,71 @@ export class Shutdown {
     }
     if (awaited().length === 0) return undefined
 
-    return this.#waitLong(() => awaited().length === 0, limits, awaited).then(() => {
-      this.#report(sharings.flatMap((sharing) => sharing.lost?.() ?? []))
-      if (deadlines.isPatient) deadlines.restart()
-    })
+    const end = (): void => this.#report(sharings.flatMap((sharing) => sharing.lost?.() ?? []))
+    return { isDone: () => awaited().length === 0, awaited, end }
   }
 
-  /** @param running gives the names of the rounds and requests that have not ended. */
-  async #letHandlersReturn(running: () => string[], hurry: AbortController): Promise<void> {
-    const deadlines = this.#deadlines
-    const haveEnded = (): boolean => running().length === 0
-    const isPatient = deadlines.forHandlers().timeoutMs > 0
-    // If the program has named a `lingerMs`, the stores need a part of it to close.
-    await this.#waitUntil(haveEnded, deadlines.brief(isPatient ? 1 : 1 - GRACE_SHARE))
-    if (!isPatient) return
-
-    if (!haveEnded()) {
-      hurry.abort()
-      await this.#waitLong(haveEnded, deadlines.forHandlers(), running)
+  /** It also waits for the hooks and libraries of the earlier steps. */
+  #closeStores(limit: Limit): Wait {
+    this.#callHooks('stores', limit)
+    const { isDone } = this.#follow(this.#hookCalls)
+    const end = (reason: unknown): void => {
+      const [lateRound] = this.#running(this.#rounds)
+      if (this.#deadlines.allowsTime) {
+        if (lateRound !== undefined) this.#warn(describeLate(lateRound))
+        else if (!isDone()) this.#warn(LATE)
+      }
+      if (!isDone()) this.#hookTimeout.abort(reason)
     }
-    deadlines.restart()
+    return { isDone, end }
   }
 
-  /** A timeout gives no warning here, because the worker names its jobs. */
-  async #letJobsFinish(jobs: readonly RunningWork[]): Promise<void> {
-    const limits = this.#deadlines.forUnrepeatable()
-    if (limits.timeoutMs === 0) return
-    const running = this.#follow(jobs)
-    await this.#waitLong(() => running().length === 0, limits, running)
-    this.#deadlines.restart()
-  }
-
-  async #callHook(task: StopTask<'flush'>, context: Parameters<StopHook>[0]): Promise<void> {
-    try {
-      await task(context, this.#report)
-    } catch (error) {
-      if (context.signal.aborted) return
-      const why = error instanceof Error ? `: ${withoutOwnSecrets(error.message)}` : ''
-      this.#warn(`a hook of beforeStop() failed${why}`)
-    }
-  }
-
-  #warn(text: string): void {
-    this.#node.driver.warn(createWarning('stop-hook-failed', text))
-  }
-
-  /**
-   * Passes the last values, calls and log lines of the program on.
-   * @returns undefined if there is nothing to wait for.
-   */
-  #handOver(limits: DeliveryLimits): Promise<unknown> | undefined {
-    if (limits.timeoutMs === 0 || limits.signal?.aborted) return undefined
+  /** Passes the last values, calls and log lines of the program on. */
+  #handOver(limit: Limit): Promise<unknown> | undefined {
+    if (limit.timeoutMs === 0 || limit.signal?.aborted) return undefined
     const tasks = [...this.#run.tasksOf('deliver')]
-    const waits = tasks.flatMap((task) => task(limits, this.#report) ?? [])
+    const waits = tasks.flatMap((task) => task(limit, this.#report) ?? [])
     return waits.length === 0 ? undefined : Promise.all(waits)
   }
 
-  /**
-   * A peer closes its connections soon after our goodbye, which would cut off what is still on its
-   * way. So peers confirm it first (harmony.md 6.6 to 6.8).
-   */
-  async #awaitConfirmations(): Promise<Record<'late' | 'exited', Owed[]>> {
-    const deadlines = this.#deadlines
+  #askPeers(): Wait {
     const { lastDeliveries } = this.#node.harmony
     lastDeliveries.sendWaitingShouts()
     const watch = lastDeliveries.requestConfirmations({
-      isEverythingAwaited: deadlines.isProlonged,
+      isEverythingAwaited: this.#deadlines.isProlonged,
     })
-    const isConfirmed = (): boolean => watch.awaited().length === 0
-    const recipients = (): string[] =>
-      watch.awaited().flatMap(({ name, isRecipient }) => (isRecipient ? name : []))
-    const isNeeded = !isConfirmed()
+    const isDone = (): boolean => watch.awaited().length === 0
+    if (!isDone()) this.#confirmations = watch
     this.#node.driver.run()
-    if (!isNeeded) return { late: [], exited: [] }
+    return { isDone }
+  }
 
-    await this.#waitUntil(isConfirmed, deadlines.brief())
+  #awaitRecipients(): Wait | undefined {
+    const watch = this.#confirmations
+    if (watch === undefined) return undefined
+    const awaited = (): string[] =>
+      watch.awaited().flatMap(({ name, isRecipient }) => (isRecipient ? name : []))
+
     // A signal often ends several programs together, so those that exit right away do not count.
     const expectedCount = this.#run.isSignalled ? watch.exited.length : 0
-    await this.#waitLong(() => recipients().length === 0, deadlines.forRecipients(), recipients)
-    return { late: watch.awaited(), exited: watch.exited.slice(expectedCount) }
+    const end = (): void => {
+      this.#unconfirmed = [watch.awaited(), watch.exited.slice(expectedCount)]
+    }
+    return { isDone: () => awaited().length === 0, awaited, end }
   }
 
-  async #deliverLog(limits: DeliveryLimits): Promise<void> {
-    const isDelivered = this.#node.parts.log.finish()
-    if (isDelivered === undefined || limits.signal?.aborted) return
-    await this.#waitUntil(isDelivered, limits)
+  #warnOfLosses(): undefined {
+    if (this.#deadlines.allowsTime) this.#warning.handleUnconfirmed(...this.#unconfirmed)
   }
 
-  async #sayGoodbyeAndClose(mesh: MeshApi): Promise<void> {
+  #deliverLog(): Wait | undefined {
+    const isDone = this.#node.parts.log.finish()
+    return isDone && { isDone }
+  }
+
+  async #sayGoodbyeAndClose({ signal, timeoutMs }: Limit): Promise<void> {
     const { hooks, harmony, parts, driver } = this.#node
-    const deadlines = this.#deadlines
+    const mesh = this.#run.network?.mesh
 
     countWaitingMessages(this.#node)
     this.#run.change('leave')
@@ -334,21 +303,22 @@ export class Shutdown {
     harmony.stop()
     driver.run()
 
-    const unlisten = onAbort(deadlines.signal, () => {
-      mesh.abort()
+    const unlisten = onAbort(signal, () => {
+      mesh?.abort()
       parts.log.abort()
     })
-    await Promise.all([...goodbyes, mesh.stop(deadlines.goodbyeMs())])
+    await Promise.all([...goodbyes, mesh?.stop(timeoutMs)])
 
     harmony.finish()
     driver.run()
-    await parts.stop(deadlines.closingMs())
+    await parts.stop(this.#deadlines.closingMs())
     unlisten()
   }
 
   #end(): void {
     const { lifecycle, waiters, driver, events } = this.#node
     const run = this.#run
+    this.#announcement.set(NEVER)
     run.network = undefined
     driver.attach(undefined)
     waiters.reject(STOPPED)
@@ -360,46 +330,57 @@ export class Shutdown {
     if (!isAnnounced) events.emitStop()
   }
 
-  // Waiting.
+  // What the steps share.
 
-  /**
-   * Resolves as soon as the condition holds, the time is up or the signal is aborted.
-   * @returns why it has given up, if it has.
-   */
-  async #waitUntil(isDone: () => boolean, limits: DeliveryLimits): Promise<unknown> {
-    const poll = (): true | undefined => isDone() || undefined
+  /** A long stop emits its event early, because programs switch their outputs off there. */
+  #announce(): void {
+    const run = this.#run
+    if (run.isAnnounced) return
+    if (!run.isCleaningUp) this.#endWaitsForPeers()
+    run.change('announce')
+    this.#node.events.emitStop()
+    withdraw(this.#node)
+  }
+
+  #endWaitsForPeers(): void {
+    this.#node.waiters.reject(STOPPED, { onlyForPeers: true })
+  }
+
+  #callHooks(step: 'flush' | 'stores', { timeoutMs }: Limit): undefined {
+    for (const task of this.#run.tasksOf(step))
+      this.#hookCalls.push({ name: step, ended: this.#callHook(task, timeoutMs) })
+  }
+
+  async #callHook(task: StopTask<'flush'>, timeoutMs: number): Promise<void> {
+    const { signal } = this.#hookTimeout
     try {
-      await this.#node.waiters.wait(limits, { poll, late: () => LATE })
-      return undefined
-    } catch (reason) {
-      // The stop goes on in any case. wait() throws at once if the signal is aborted already.
-      return reason
+      await task({ signal, timeoutMs, isSignalled: this.#run.isSignalled }, this.#report)
+    } catch (error) {
+      if (signal.aborted) return
+      const why = error instanceof Error ? `: ${withoutOwnSecrets(error.message)}` : ''
+      this.#warn(`a hook of beforeStop() failed${why}`)
     }
   }
 
-  /** A wait beyond the brief time, which a signal of the operating system limits. */
-  async #waitLong(
-    isDone: () => boolean,
-    limits: DeliveryLimits,
-    awaited: () => string[],
-  ): Promise<void> {
-    if (limits.timeoutMs === 0) return
-    this.#run.awaited = awaited
-    await this.#waitUntil(() => isDone() || this.#run.isOverdue, limits)
-    this.#run.awaited = undefined
+  #warn(text: string): void {
+    this.#node.driver.warn(createWarning('stop-hook-failed', text))
   }
 
-  /** @returns a function that gives the names of the work that has not ended. */
-  #follow(work: readonly RunningWork[]): () => string[] {
-    const running = new Set(work)
+  #follow(work: readonly RunningWork[]): Wait {
     for (const one of work) {
       const end = (): void => {
-        running.delete(one)
+        this.#ended.add(one)
         this.#node.waiters.settle()
       }
       one.ended.then(end, end)
     }
-    return () => [...new Set([...running].map(({ name }) => name))]
+    const awaited = (): string[] => this.#running(work)
+    return { isDone: () => awaited().length === 0, awaited }
+  }
+
+  /** The names of the work that has not ended. */
+  #running(work: readonly RunningWork[]): string[] {
+    return [...new Set(work.filter((one) => !this.#ended.has(one)).map(({ name }) => name))]
   }
 }
 

@@ -1,6 +1,6 @@
-// The deadlines of a stop (shutdown.ts). Most steps share the brief one, which is a second by
-// default. The program's running handlers and the recipients of its messages get longer. A
-// `lingerMs` of the program replaces all of them.
+// The limits of the steps of a stop (shutdown.ts). Most steps share the brief time, which is a
+// second by default. The program's running handlers and the recipients of its messages get longer.
+// A `lingerMs` of the program replaces all of them.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Linger } from '../run/run.ts'
@@ -16,16 +16,25 @@ const UNREPEATABLE_MS = 60_000
  * The rest of the time is reserved, so that a peer that does not read cannot prevent the goodbye.
  */
 const WAITING_SHARE = 0.9
+/** The part of the brief time that rounds and calls get before hooks and libraries begin. */
+const GRACE_SHARE = 1 / 3
 /** The longest time for which a collector that does not read may delay stop(). */
 const LOG_MS_MAX = 5_000
 
-/** Each method gives the limits of a step that begins now. */
+export interface Limit extends DeliveryLimits {
+  /** Whether the later steps get their brief time again after a wait. */
+  readonly isExtra: boolean
+}
+
+export type LimitName = 'brief' | Extract<keyof StopDeadlines, `for${string}`>
+
+/** Each method gives the limit of a step that begins now. */
 export class StopDeadlines {
-  readonly signal: AbortSignal | undefined
   /** Whether the program has asked for more time than the brief steps get by default. */
   readonly isProlonged: boolean
   /** Whether handlers and recipients get longer than the brief steps. */
   readonly isPatient: boolean
+  readonly #signal: AbortSignal | undefined
   readonly #now: () => number
   readonly #readersMs: number
   readonly #unrepeatableUntil: number
@@ -34,7 +43,7 @@ export class StopDeadlines {
 
   /** @param mayBePatient false for Lyre's own nodes. */
   constructor({ lingerMs, signal }: Linger, mayBePatient: boolean, now: () => number) {
-    this.signal = signal
+    this.#signal = signal
     this.#now = now
     this.isPatient = mayBePatient && lingerMs === undefined
     this.#readersMs = lingerMs === undefined ? HANDLERS_MS : lingerMs - BRIEF_MS
@@ -48,56 +57,70 @@ export class StopDeadlines {
    * False if the caller of stop() has passed `lingerMs: 0` or aborted it, and so expects losses.
    */
   get allowsTime(): boolean {
-    return this.#briefMs > 0 && !this.signal?.aborted
+    return this.#briefMs > 0 && !this.#signal?.aborted
   }
 
-  /** For libraries and hooks to send, and for peers that are not recipients to confirm. */
-  brief(share = 1): DeliveryLimits {
-    return this.#limits(this.#leftMs(WAITING_SHARE) * share)
+  /** Whether the stop waits until peers hold the data that should outlive the node. */
+  get awaitsHolders(): boolean {
+    return this.isPatient || this.isProlonged
   }
 
-  /** For the handlers of feeds, which finish before any other step. */
-  forReaders(): DeliveryLimits {
-    return this.#limits(this.#readersMs)
+  brief(share = 1): Limit {
+    return this.#limit(this.#leftMs(WAITING_SHARE) * share)
   }
 
-  /** For running rounds and calls, after brief(). */
-  forHandlers(): DeliveryLimits {
-    return this.#limits(this.isPatient ? HANDLERS_MS : 0)
+  forReaders(): Limit {
+    return this.#extra(this.#readersMs)
   }
 
-  /** For jobs that may run only once, after forHandlers(). */
-  forUnrepeatable(): DeliveryLimits {
-    return this.#limits(this.#unrepeatableUntil - this.#now())
+  forGrace(): Limit {
+    return this.brief(GRACE_SHARE)
   }
 
-  /** For the recipients of the program's messages, after brief(). A dead one exits by itself. */
-  forRecipients(): DeliveryLimits {
-    return this.#limits(this.isPatient ? NEVER : 0)
+  /** handler-cleanup.ts has this limit, because it counts from the signal. */
+  forCleanup(): Limit {
+    return this.#extra(NEVER)
   }
 
-  /** After a wait for handlers, the later steps get what is left, but at least BRIEF_MS. */
-  restart(): void {
-    this.#briefMs = Math.max(BRIEF_MS, this.#leftMs())
-    this.#beganAt = this.#now()
+  /** If the program has named a `lingerMs`, the stores need a part of it to close. */
+  forHandlers(): Limit {
+    if (!this.isPatient) return this.brief(1 - GRACE_SHARE)
+    return this.#extra(this.brief().timeoutMs + HANDLERS_MS)
   }
 
-  /** For collectors to confirm the last log records. */
-  forLog(): DeliveryLimits {
+  forUnrepeatable(): Limit {
+    return this.#extra(this.#unrepeatableUntil - this.#now())
+  }
+
+  forSharing(): Limit {
+    return this.isPatient ? this.#extra(NEVER) : this.brief(1 - GRACE_SHARE)
+  }
+
+  /** A dead recipient exits by itself. */
+  forRecipients(): Limit {
+    return this.#limit(this.isPatient ? NEVER : 0)
+  }
+
+  forLog(): Limit {
     const timeoutMs = Math.max(this.brief().timeoutMs, this.#reservedMs())
-    return this.#limits(Math.min(timeoutMs, LOG_MS_MAX))
+    return this.#limit(Math.min(timeoutMs, LOG_MS_MAX))
   }
 
-  /** How long the connections may take to write the goodbye and to close. */
-  goodbyeMs(): number {
-    if (this.signal?.aborted) return 0
-    return Math.max(this.#leftMs(), this.isPatient ? this.#reservedMs() : 0)
+  forGoodbye(): Limit {
+    const timeoutMs = Math.max(this.#leftMs(), this.isPatient ? this.#reservedMs() : 0)
+    return this.#limit(this.#signal?.aborted ? 0 : timeoutMs)
   }
 
   /** How long each participant may take to close, after the connections are closed. */
   closingMs(): number {
-    if (this.signal?.aborted) return 0
+    if (this.#signal?.aborted) return 0
     return Math.min(Math.max(this.#leftMs(), this.#reservedMs()), BRIEF_MS)
+  }
+
+  /** After an extra wait, the later steps get what is left, but at least BRIEF_MS. */
+  restart(): void {
+    this.#briefMs = Math.max(BRIEF_MS, this.#leftMs())
+    this.#beganAt = this.#now()
   }
 
   #leftMs(share = 1): number {
@@ -109,7 +132,11 @@ export class StopDeadlines {
     return Math.min(this.#briefMs / 10, BRIEF_MS)
   }
 
-  #limits(timeoutMs: number): DeliveryLimits {
-    return { signal: this.signal, timeoutMs: Math.max(0, timeoutMs) }
+  #limit(timeoutMs: number): Limit {
+    return { signal: this.#signal, timeoutMs: Math.max(0, timeoutMs), isExtra: false }
+  }
+
+  #extra(timeoutMs: number): Limit {
+    return { ...this.#limit(timeoutMs), isExtra: true }
   }
 }

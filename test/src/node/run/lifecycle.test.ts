@@ -37,6 +37,20 @@ t.test('stop() and start() in one turn make two runs', async (t) => {
   t.strictSame([first.stage, second.stage, lifecycle.state], ['ended', 'running', 'started'])
 })
 
+t.test('a run cleans up until the program calls stop(), also after its event', async (t) => {
+  const { lifecycle, start, stop } = create()
+  await start()
+  const run = lifecycle.current
+  run.requestStop(LINGER)
+  run.awaitCleanup(new Promise(() => {}))
+  run.change('finish')
+  run.change('announce')
+  t.strictSame([run.isCleaningUp, run.isAnnounced, run.isOnline], [true, true, true])
+
+  await stop()
+  t.equal(run.stage, 'announced')
+})
+
 t.test('a task belongs to the stop of one run, or to that of each', async (t) => {
   const { lifecycle, start, stop } = create()
   const ended = []
