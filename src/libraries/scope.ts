@@ -226,7 +226,7 @@ export class Scope {
    * for the hook.
    */
   beforeStop(hook: StopHook): void {
-    if (this.#run === undefined) this.own(this.lyre.beforeStop(hook))
+    if (this.#run === undefined) this.onStop('flush', hook)
     else this.#stopHooks.push(hook)
   }
 

@@ -320,7 +320,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   beforeStop(hook: StopHook): () => void {
     if (typeof hook !== 'function') throw new UsageError('beforeStop() takes a function')
-    return this.onStop('flush', (context) => hook(context))
+    return this.onStop('hooks', (context) => hook(context))
   }
 
   /**

@@ -328,7 +328,7 @@ export class NodeAssembly {
       },
       setMember: (group, isMember) =>
         isMember ? this.core.sender.joinAny(group) : this.core.sender.leaveAny(group),
-      beforeStop: (hook) => this.#lyre.beforeStop(hook),
+      beforeStop: (hook) => this.core.lifecycle.onStop('flush', hook),
       warn: (warning) => this.#lyre.emit('warning', warning),
     })
     return this.#lists

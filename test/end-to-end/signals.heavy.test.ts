@@ -48,12 +48,12 @@ for (const [form, handler] of Object.entries({
   'an async handler': `async () => { await sleep(1_500); await pump.set('slow'); lyre.shout('PUMP', 'off') }`,
   'a handler with callbacks': `() => setTimeout(() => pump.set('slow').then(() => lyre.shout('PUMP', 'off')), 1_500)`,
 })) {
-  t.test(`${form} can use its node, and hooks have the last word`, NEEDS_SIGNALS, async (t) => {
+  t.test(`${form} can use its node after the hooks`, NEEDS_SIGNALS, async (t) => {
     const { ended } = await runBesidePump(
       t,
       `lyre.beforeStop(() => void lyre.shout('PUMP', 'hook')); process.once('SIGTERM', ${handler})`,
     )
-    t.same(await ended(), { code: 'SIGTERM', got: ['slow', 'off', 'hook', 'goodbye'], errors: '' })
+    t.same(await ended(), { code: 'SIGTERM', got: ['hook', 'slow', 'off', 'goodbye'], errors: '' })
   })
 }
 

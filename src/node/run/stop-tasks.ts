@@ -98,7 +98,9 @@ interface Steps {
    * `graceEnd` is aborted a little earlier.
    */
   requests(hurry: AbortSignal, graceEnd: AbortSignal): Promise<unknown> | undefined
-  /** Libraries send or save what is queued. The hooks of `lyre.beforeStop()` run here. */
+  /** The hooks of `lyre.beforeStop()` begin. */
+  hooks: Steps['flush']
+  /** Libraries send or save what is queued, after the program's own handler of a signal. */
   flush(context: Parameters<StopHook>[0], report: ReportUnsent): unknown
   /** Jobs that may run only once finish. They get all the time of the stop. */
   unrepeatable(): RunningWork | undefined

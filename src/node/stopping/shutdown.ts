@@ -30,7 +30,7 @@ interface Wait {
 }
 
 /** Loops, streams and libraries may be waiting for a node whose start has failed. */
-const OFFLINE_STEPS = ['grace', 'libraries', 'handlers', 'unrepeatable', 'stores']
+const OFFLINE_STEPS = ['grace', 'hooks', 'libraries', 'handlers', 'unrepeatable', 'stores']
 
 /** The stop of one run. */
 export class Shutdown {
@@ -69,6 +69,7 @@ export class Shutdown {
       // Readers finish what they have taken while everything still works.
       { name: 'readers', limit: 'forReaders', begin: () => this.#follow(readers) },
       { name: 'grace', limit: 'forGrace', begin: () => this.#endWork(awaitsRequests) },
+      { name: 'hooks', limit: 'brief', begin: (limit) => this.#callHooks('hooks', limit) },
       { name: 'cleanup', limit: 'forCleanup', begin: () => this.#letProgramCleanUp() },
       // A handler may still use a library, but it may also wait for one to close.
       { name: 'libraries', limit: 'brief', begin: (limit) => this.#callHooks('flush', limit) },
@@ -179,7 +180,7 @@ export class Shutdown {
 
   /**
    * The program's own handler of a signal may use the node and its libraries, but the event `stop`
-   * does not wait for it.
+   * waits only for the hooks and for running rounds and calls.
    */
   #letProgramCleanUp(): Wait | undefined {
     const run = this.#run
@@ -190,7 +191,7 @@ export class Shutdown {
       this.#callHooks('flush', this.#deadlines.brief())
     })
 
-    const ends = this.#handlers.map(({ ended }) => ended)
+    const ends = [...this.#handlers, ...this.#hookCalls].map(({ ended }) => ended)
     void Promise.allSettled(ends).then(() => run.isCleaningUp && this.#announce())
     const end = (): void => {
       leaveExit()
@@ -346,7 +347,7 @@ export class Shutdown {
     this.#node.waiters.reject(STOPPED, { onlyForPeers: true })
   }
 
-  #callHooks(step: 'flush' | 'stores', { timeoutMs }: Limit): undefined {
+  #callHooks(step: 'hooks' | 'flush' | 'stores', { timeoutMs }: Limit): undefined {
     for (const task of this.#run.tasksOf(step))
       this.#hookCalls.push({ name: step, ended: this.#callHook(task, timeoutMs) })
   }

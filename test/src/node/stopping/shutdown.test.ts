@@ -2,7 +2,9 @@
 
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
+import { Scope } from '../../../../src/libraries/scope.ts'
 import { text } from '../../../../src/node/events/events.ts'
+import { SIGNAL_STEPS } from '../../../../src/node/node-internals.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
@@ -88,6 +90,28 @@ t.test('a stop with an endless lingerMs waits as long as a hook needs', async (t
   t.strictSame(heard, ['last words', 'goodbye'])
   t.strictSame(warnings, [])
 })
+
+for (const [hookMs, expected] of [
+  [400, ['hook begins 0', 'hook ends 400', 'stop 400', 'library closes 3000']],
+  [2_000, ['hook begins 0', 'stop 1000', 'hook ends 2000', 'library closes 3000']],
+]) {
+  t.test(`a handler of the signal delays libraries, but no hook of ${hookMs} ms`, async (t) => {
+    const { simulation, ada, warnings } = await meet(t)
+    const beganAt = simulation.now
+    const seen = []
+    const note = (what) => seen.push(`${what} ${Math.round(simulation.now - beganAt)}`)
+    new Scope(ada).own(() => note('library closes'))
+    ada.on('stop', () => note('stop'))
+    ada.beforeStop(async () => {
+      note('hook begins')
+      await simulation.sleep(hookMs)
+      note('hook ends')
+    })
+
+    await simulation.runUntil(SIGNAL_STEPS.stopAfterSignal(ada, simulation.sleep(3_000)))
+    t.strictSame([seen, warnings], [expected, []])
+  })
+}
 
 t.test('a hook has to be a function', async (t) => {
   const { ada } = await meet(t)
