@@ -226,7 +226,7 @@ export class Scope {
    * for the hook.
    */
   beforeStop(hook: StopHook): void {
-    if (this.#run === undefined) this.onStop('flush', hook)
+    if (this.#run === undefined) this.onStop('flush', (context) => hook(context))
     else this.#stopHooks.push(hook)
   }
 

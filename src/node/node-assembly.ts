@@ -172,6 +172,15 @@ export class NodeAssembly {
     ).flush()
   }
 
+  /** See `Shutdown.handleExit()`. */
+  stopAtExit(): void {
+    const { lifecycle } = this.core
+    if (lifecycle.state === 'stopped') return
+    lifecycle.noteSignal()
+    const linger = { lingerMs: undefined, signal: undefined }
+    this.#createShutdown(lifecycle.current, linger, false).handleExit()
+  }
+
   #createShutdown(run: Run, linger: Linger, isPatient: boolean): Shutdown {
     const deadlines = new StopDeadlines(linger, isPatient, () => this.core.driver.now())
     return new Shutdown(this.core, run, deadlines, this.#createUnsentWarning(run))

@@ -44,7 +44,7 @@ export function askForConfirmations(lyre: object): void {
 }
 
 /** What startAsProgram() does with a node when a signal comes. */
-export const SIGNAL_STEPS = { noteSignal, stopAfterSignal, awaitsResult, awaitedBy }
+export const SIGNAL_STEPS = { noteSignal, stopAfterSignal, stopAtExit, awaitsResult, awaitedBy }
 
 /** The running or next stop of this node follows a signal. */
 function noteSignal(lyre: object): void {
@@ -67,6 +67,11 @@ async function stopAfterSignal(
   if (cleanup !== undefined && mayCleanUp) run.awaitCleanup(cleanup)
   await stopped
   return run.cleanupMs
+}
+
+/** The process exits after a signal, perhaps before the stop of this node has begun. */
+function stopAtExit(lyre: object): void {
+  INTERNALS.require(lyre).stopAtExit()
 }
 
 /** Whether the program of a stopping node waits for peers, as in a call or in synced(). */

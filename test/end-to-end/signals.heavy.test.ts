@@ -109,6 +109,49 @@ t.test('hooks run if the handler exits the process', NEEDS_SIGNALS, async (t) =>
   t.same([code, got.slice(0, 3), errors], [0, ['on', 'hook', 'off'], ''])
 })
 
+const NOTES = `lyre.beforeStop(() => void lyre.shout('PUMP', 'hook'))
+  lyre.on('stop', () => lyre.shout('PUMP', 'off'))`
+
+for (const [form, handler, signal = 'SIGTERM'] of [
+  ['exits at once', `process.on('SIGTERM', () => process.exit(0))`],
+  ['is put first', `process.prependListener('SIGTERM', () => process.exit(0)); await 0`],
+  ['calls stop() and exits', `process.on('SIGTERM', () => { lyre.stop(); process.exit(0) })`],
+  ['exits after the event', `process.on('SIGTERM', () => setTimeout(process.exit, 50, 0))`],
+  ['exits at SIGHUP', `process.on('SIGHUP', () => process.exit(0))`, 'SIGHUP'],
+]) {
+  t.test(`hooks and the event stop come once if a handler ${form}`, NEEDS_SIGNALS, async (t) => {
+    const { ended } = await runBesidePump(t, `${NOTES}; ${handler}`, { signal })
+    t.same(await ended(), { code: 0, got: ['hook', 'off', 'goodbye'], errors: '' })
+  })
+}
+
+for (const [form, listener, errors] of [
+  ['throws', `throw new Error('relay stuck')`, /relay stuck/],
+  ['exits again', 'process.exit(3)', /^$/],
+]) {
+  t.test(`a listener of stop that ${form} does not change the exit`, NEEDS_SIGNALS, async (t) => {
+    const { ended } = await runBesidePump(
+      t,
+      `lyre.on('stop', () => { ${listener} })
+      process.on('exit', () => lyre.shout('PUMP', 'last'))
+      process.on('SIGTERM', () => process.exit(0))`,
+    )
+    t.match(await ended(), { code: 0, got: ['last', 'goodbye'], errors })
+  })
+}
+
+for (const [form, handler, signal] of [
+  ['a crash after a signal', `() => { throw new Error('bug') }`, 'SIGTERM'],
+  ['an exit after a reload', '() => setImmediate(process.exit, 1)', 'SIGHUP'],
+]) {
+  t.test(`${form} emits no event stop`, NEEDS_SIGNALS, async (t) => {
+    const body = `lyre.on('stop', () => console.error('stopped')); process.on('${signal}', ${handler})`
+    const { program } = await runBesidePump(t, body, { signal })
+    t.equal(await program.exited, 1)
+    t.notMatch(program.errors, /^stopped/m)
+  })
+}
+
 t.test('the event stop does not wait for the handler', NEEDS_SIGNALS, async (t) => {
   const { ended } = await runBesidePump(
     t,

@@ -37,6 +37,8 @@ export const systemHost: CompleteHost = {
   watchEnd,
   ...(heartbeatFolder && { startHeartbeat: startHeartbeat.bind(undefined, heartbeatFolder) }),
   surface(error) {
+    // An exiting process has no later turn.
+    if (Reflect.get(process, '_exiting') === true) console.error(error)
     systemClock.defer(() => {
       throw error
     })

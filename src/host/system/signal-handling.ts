@@ -25,6 +25,8 @@ interface NodeInsides {
    * @returns for how many milliseconds the handler could use the node.
    */
   stopAfterSignal(node: ProgramNode, cleanup: Promise<void> | undefined): Promise<number>
+  /** Calls the hooks and emits `stop`, if the stop has not come that far. */
+  stopAtExit(node: ProgramNode): void
   /** Whether the program waits for peers, as in a call or in synced(). */
   awaitsResult(node: ProgramNode): boolean
   /** Keeps all nodes from holding the process, until its result is called. */
@@ -47,6 +49,7 @@ type ProgramProcess = Pick<
   | 'pid'
   | 'platform'
   | 'listenerCount'
+  | 'listeners'
   | 'removeAllListeners'
 > & {
   /** The last step of process.exit(). A simulated process lacks it. */
@@ -128,6 +131,9 @@ export function isEndBySignal(own: object, exitCode: number): boolean {
   return signalsOf.get(own)?.exitCode === exitCode
 }
 
+/** Marks the listener of each copy of Lyre, or two copies would overtake each other forever. */
+const OF_LYRE = Symbol.for('lyre.signalListener')
+
 const signalsOf = new WeakMap<object, ProcessSignals>()
 
 /** The signals of one process, which ends when all of its nodes have stopped. */
@@ -137,7 +143,9 @@ class ProcessSignals {
   exitCode: number | undefined
   readonly #own: ProgramProcess
   readonly #nodes = new Map<ProgramNode, NodeInsides>()
-  readonly #listener = (signal: string): void => this.#handle(signal as Signal)
+  readonly #listener = Object.assign((signal: string) => this.#handle(signal as Signal), {
+    [OF_LYRE]: true,
+  })
   #isListening = false
   #signal: Signal = 'SIGTERM'
   #isRepeat = false
@@ -154,8 +162,8 @@ class ProcessSignals {
     // ones.
     if (this.#isListening) return
     this.#isListening = true
-    // Ours comes first, because a handler from once() is gone once it has run.
     for (const signal of SIGNALS) this.#own.prependListener(signal, this.#listener)
+    this.#own.on('newListener', this.#stayFirst)
   }
 
   delete(node: ProgramNode): void {
@@ -165,11 +173,43 @@ class ProcessSignals {
     if (this.#nodes.size > 0) return
     this.#isListening = false
     for (const signal of SIGNALS) this.#own.off(signal, this.#listener)
+    this.#own.off('newListener', this.#stayFirst)
   }
 
   reportCutOff(): void {
     if (this.#cutOff !== undefined) console.error(this.#cutOff)
     this.#cutOff = undefined
+  }
+
+  /** Another handler may exit the process, and one from once() is gone after it has run. */
+  readonly #stayFirst = (type: string | symbol, added: object): void => {
+    const signal = SIGNALS.find((name) => name === type)
+    if (signal === undefined || OF_LYRE in added) return
+    void Promise.resolve().then(() => {
+      if (this.#own.listeners(signal).indexOf(this.#listener) > 0)
+        this.#own.prependListener(signal, this.#listener).off(signal, this.#listener)
+    })
+  }
+
+  /**
+   * Many handlers exit the process, and programs switch their outputs off at the event `stop`.
+   * @returns a function that ends this, as a crash does.
+   */
+  #stopNodesAtExit(): () => void {
+    const own = this.#own
+    const handleExit = (): void => {
+      // A listener that exits again would skip the goodbye, and the other listeners of `exit`.
+      const { exit } = own
+      own.exit = (() => {}) as typeof exit
+      for (const [node, { stopAtExit }] of this.#nodes) stopAtExit(node)
+      own.exit = exit
+    }
+    const handleError = (error: unknown): unknown => isCausedBySignal(own, error) || unlisten()
+    const unlisten = (): void => {
+      own.off('exit', handleExit).off('uncaughtExceptionMonitor', handleError)
+    }
+    own.prependListener('exit', handleExit).on('uncaughtExceptionMonitor', handleError)
+    return unlisten
   }
 
   #exit(): void {
@@ -185,9 +225,10 @@ class ProcessSignals {
   }
 
   #handle(signal: Signal): void {
-    // A program handles SIGHUP to go on.
-    if (signal === 'SIGHUP' && this.#hasHandler(signal)) return
-    if (!this.isSignalled) this.#begin(signal)
+    if (signal === 'SIGHUP' && this.#hasHandler(signal)) {
+      // A program handles SIGHUP to go on, unless its handler exits at once.
+      if (!this.isSignalled) void Promise.resolve().then(this.#stopNodesAtExit())
+    } else if (!this.isSignalled) this.#begin(signal)
     else if (!this.#isRepeat) this.#exit()
   }
 
@@ -199,6 +240,7 @@ class ProcessSignals {
     this.isSignalled = true
     this.#signal = signal
     for (const [node, { noteSignal }] of this.#nodes) noteSignal(node)
+    this.#stopNodesAtExit()
 
     this.#isRepeat = true
     setTimeout(() => this.#awaitSecondSignal(), REPEAT_MS).unref()

@@ -43,6 +43,7 @@ export class Run {
   readonly #tasks: StopTasks
   readonly #clock: Clock
   readonly #waiters: Waiters
+  readonly #taken = new Set<unknown>()
   readonly #stopCall = new AbortController()
   #signalTimer: Timer | undefined
   #cleanupBeganAt = 0
@@ -125,5 +126,14 @@ export class Run {
   /** The tasks of this run and those of each run, in the order of their registration. */
   tasksOf<Step extends StopStep>(step: Step): Iterable<StopTask<Step>> {
     return this.#tasks.of(step, this)
+  }
+
+  /** Like tasksOf(), but each task comes once, even if an exit interrupts its step. */
+  *takeTasks<Step extends StopStep>(step: Step): Iterable<StopTask<Step>> {
+    for (const task of this.tasksOf(step)) {
+      if (this.#taken.has(task)) continue
+      this.#taken.add(task)
+      yield task
+    }
   }
 }

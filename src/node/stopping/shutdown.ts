@@ -108,6 +108,14 @@ export class Shutdown {
     return !this.#unconfirmed.flat().some(({ messageCount }) => messageCount > 0)
   }
 
+  /** The process exits after a signal, so the steps that the program relies on begin at once. */
+  handleExit(): void {
+    const limit = this.#deadlines.brief()
+    this.#callHooks('hooks', limit)
+    if (!this.#run.isAnnounced) this.#node.events.emitStop()
+    this.#callHooks('flush', limit)
+  }
+
   #confirmationSteps(): Step[] {
     return [
       { name: 'peers', limit: 'brief', begin: () => this.#askPeers() },
@@ -185,16 +193,9 @@ export class Shutdown {
   #letProgramCleanUp(): Wait | undefined {
     const run = this.#run
     if (!run.isCleaningUp) return undefined
-    // Many handlers exit the process.
-    const leaveExit = run.onStop('exit', () => {
-      leaveExit()
-      this.#callHooks('flush', this.#deadlines.brief())
-    })
-
     const ends = [...this.#handlers, ...this.#hookCalls].map(({ ended }) => ended)
     void Promise.allSettled(ends).then(() => run.isCleaningUp && this.#announce())
     const end = (): void => {
-      leaveExit()
       if (run.isAnnounced) this.#endWaitsForPeers()
     }
     return { isDone: () => !run.isCleaningUp, awaited: () => this.#running(this.#handlers), end }
@@ -348,7 +349,7 @@ export class Shutdown {
   }
 
   #callHooks(step: 'hooks' | 'flush' | 'stores', { timeoutMs }: Limit): undefined {
-    for (const task of this.#run.tasksOf(step))
+    for (const task of this.#run.takeTasks(step))
       this.#hookCalls.push({ name: step, ended: this.#callHook(task, timeoutMs) })
   }
 
