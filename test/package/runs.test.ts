@@ -75,6 +75,12 @@ const FILES = {
     const pull = zmq.socket('pull').bindSync('tcp://127.0.0.1:*')
     const push = socket('push').connect(pull.last_endpoint).send('hello')
     pull.on('message', (frame) => console.log(String(frame), pull.close().closed, push.close().closed))`,
+  'signal.cjs': `const { onExit } = require(${JSON.stringify(join(ROOT, 'node_modules/signal-exit'))})
+    const options = { interface: '127.0.0.1', beaconPort: Number(process.argv[2]), searchMs: 0 }
+    require('lyre').startLyre(options).then(() => {
+      onExit(() => void require('node:fs').writeSync(1, 'cleaned'))
+      process.kill(process.pid, 'SIGTERM')
+    })`,
   'sim.cjs': `const { Simulation } = require('lyre/sim')
     const { encodeBeacon } = require('lyre/protocol')
     console.log(typeof Simulation, typeof encodeBeacon)`,
@@ -193,6 +199,11 @@ for (const command of commandsIn(LYRE_OTHER_RUNTIMES)) {
     },
   )
   if (basename(command[0] ?? '') !== 'bun') continue
+
+  t.test('on Bun, signal-exit cleans up before a signal ends the process', async (t) => {
+    const ended = await talk(projects.commonjs, command, 'signal.cjs')
+    t.same(ended, { code: null, stdout: 'cleaned', stderr: '' })
+  })
 
   t.test('Bun makes a program one independent file', async (t) => {
     const folder = temporaryFolder(t)

@@ -337,6 +337,9 @@ class ProcessSignals {
     // The code remains where the signal is ignored, as for process 1. Windows has no such end.
     if (own.platform === 'win32') return
     const raise = (): void => {
+      // signal-exit wraps emit() to learn of an exit, but Bun calls the listeners directly.
+      if (own === process && signalExitCount() > 0)
+        process.removeAllListeners('exit').emit('exit', Number(own.exitCode))
       if (own.exitCode !== this.exitCode) return
       own.removeAllListeners(this.#signal)
       own.kill(own.pid, this.#signal)
