@@ -25,8 +25,6 @@ export interface Workplace {
   readonly scope: Scope
   readonly queue: QueueDefinition
   readonly handler: JobHandler<unknown, unknown>
-  /** @returns a function that says whether any code has noticed the abort so far. */
-  readonly abortAndWatch: (controller: AbortController, reason: Error) => () => boolean
   readonly onProgress: (ticket: string, value: string) => void
   /** The worker should take no job for this long. */
   readonly onPause: (ms: number) => void
@@ -38,8 +36,6 @@ export class Attempt {
   /** Undefined until the handler looks at its signal. */
   #controller: AbortController | undefined
   #cause: AbortCause | undefined
-  /** Undefined until the signal is aborted. */
-  #hasNoticedAbort: (() => boolean) | undefined
   #isGivenBack = false
   #hasEnded = false
 
@@ -66,7 +62,7 @@ export class Attempt {
   #abortSignal(): void {
     if (this.#cause === undefined || this.#controller === undefined) return
     const reason = Object.assign(new Error(REASONS[this.#cause]), { name: 'AbortError' })
-    this.#hasNoticedAbort = this.#place.abortAndWatch(this.#controller, reason)
+    this.#controller.abort(reason)
   }
 
   /** JavaScript cannot end a handler, so one that hangs takes a place of its worker for good. */
@@ -97,9 +93,9 @@ export class Attempt {
       return this.#isGivenBack ? untouched : await this.#thrown(error)
     }
     if (this.#isGivenBack) return untouched
-    // This is what `if (signal.aborted) return` looks like, which has not done the job.
-    const hasGivenUp = result === undefined && this.#hasNoticedAbort?.() === true
-    return (hasGivenUp && this.#givenUp()) || (await this.#finished(result))
+    // This may be `if (signal.aborted) return`, and a repeat does less harm than a lost job.
+    const mayHaveGivenUp = result === undefined && this.#controller !== undefined
+    return (mayHaveGivenUp && this.#givenUp()) || (await this.#finished(result))
   }
 
   /** The signal that stops the node also ends the handler's child process (jobs.md 8). */

@@ -7,7 +7,6 @@ import { toHex } from '../../../protocol/base/bytes.ts'
 import { CONCURRENCY_MAX } from '../../../protocol/jobs/exchange.ts'
 import type { QueueSettings } from '../../../protocol/jobs/jobs.ts'
 import { sha256 } from '../../host/system/hash.ts'
-import { abortAndWatch } from '../../host/system/noticed-abort.ts'
 import {
   checkInteger,
   checkNode,
@@ -123,7 +122,6 @@ export async function work<Queue extends QueueDefinition>(
       scope,
       queue,
       handler: handler as JobHandler<unknown, unknown>,
-      abortAndWatch: (controller, reason) => abortAndWatch(controller, reason, lyre.clock),
       session,
       concurrency,
       store,

@@ -44,7 +44,8 @@ export interface JobContext {
   readonly attempt: number
   /**
    * Aborted if the job is cancelled, the worker stops, or the host has not answered for so long
-   * that the job may go to another worker. Throw to give the job up.
+   * that the job may go to another worker. Throw to give the job up. A handler that has taken this
+   * signal also gives up if it returns `undefined` after the abort.
    */
   readonly signal: AbortSignal
   /**

@@ -71,8 +71,8 @@ export class Worker {
     this.#partingTimer = scope.timer(() => this.#part())
 
     scope.own(directoryOf(scope.lyre).watch(() => this.#handleHosts()))
-    scope.onStop('requests', (_, graceEnd) => {
-      graceEnd.addEventListener('abort', () => this.#hurry())
+    scope.onStop('requests', (_, jobsMs) => {
+      scope.after(jobsMs, () => this.#hurry())
       return this.#leave()
     })
     scope.onStop('unrepeatable', () => this.#awaitUnrepeatable())

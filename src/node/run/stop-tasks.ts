@@ -94,10 +94,10 @@ interface Steps {
   /** Loops and the terms of leaders end, and their work finishes. */
   rounds(): RunningWork | undefined
   /**
-   * New requests of peers are refused, and running ones finish. `hurry` asks them to give up, and
-   * `graceEnd` is aborted a little earlier.
+   * New requests of peers are refused, and running ones finish. `hurry` asks them to give up. Jobs
+   * may go on for `jobsMs` instead.
    */
-  requests(hurry: AbortSignal, graceEnd: AbortSignal): Promise<unknown> | undefined
+  requests(hurry: AbortSignal, jobsMs: number): Promise<unknown> | undefined
   /** The hooks of `lyre.beforeStop()` begin. */
   hooks: Steps['flush']
   /** Libraries send or save what is queued, after the program's own handler of a signal. */

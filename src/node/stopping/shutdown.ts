@@ -177,13 +177,12 @@ export class Shutdown {
       this.#hurryTimer.set(now + this.#deadlines.brief().timeoutMs)
     }
 
-    const graceEnd = new AbortController()
     this.#rounds = [...this.#run.tasksOf('rounds')].flatMap((task) => task() ?? [])
     const requests = [...this.#run.tasksOf('requests')]
-      .flatMap((task) => task(this.#hurry.signal, graceEnd.signal) ?? [])
+      .flatMap((task) => task(this.#hurry.signal, this.#deadlines.jobsMs()) ?? [])
       .map((ended) => ({ name: 'a running call', ended }))
     this.#handlers = [...this.#rounds, ...(awaitsRequests ? requests : [])]
-    return { isDone: this.#follow(this.#handlers).isDone, end: () => graceEnd.abort(STOPPED) }
+    return { isDone: this.#follow(this.#handlers).isDone }
   }
 
   /**

@@ -10,6 +10,8 @@ import type { DeliveryLimits } from '../run/stop-tasks.ts'
 export const BRIEF_MS = 1_000
 /** After this time, a running handler of the program counts as stuck. */
 const HANDLERS_MS = 30_000
+/** A running job may go on for this long before its signal is aborted. */
+const JOBS_MS = 5_000
 /** The time of a whole stop that waits for a job, as after a signal. */
 const UNREPEATABLE_MS = 60_000
 /**
@@ -109,6 +111,10 @@ export class StopDeadlines {
   forGoodbye(): Limit {
     const timeoutMs = Math.max(this.#leftMs(), this.isPatient ? this.#reservedMs() : 0)
     return this.#limit(this.#signal?.aborted ? 0 : timeoutMs)
+  }
+
+  jobsMs(): number {
+    return this.isPatient ? JOBS_MS : Math.min(JOBS_MS, this.#leftMs() * GRACE_SHARE)
   }
 
   /** How long each participant may take to close, after the connections are closed. */

@@ -79,17 +79,38 @@ t.test('waiting workers and clients do not delay the stop of a host', async (t) 
   t.ok(simulation.now - beganAt < 200)
 })
 
-t.test('a handler that has not noticed the abort has finished its job', async (t) => {
-  const { stop } = await startJob(t, async ({ signal }, sleep) => {
-    signal.throwIfAborted()
-    await sleep(5_000)
+for (const [what, options, abortMs] of [
+  ['a stop', {}, 5_000],
+  ['a stop with a long lingerMs', { lingerMs: 60_000 }, 5_000],
+  ['a stop with a short lingerMs', { lingerMs: 6_000 }, 2_000],
+]) {
+  for (const [ms, state] of [
+    [abortMs - 200, 'done'],
+    [abortMs + 200, 'waiting'],
+  ]) {
+    t.test(`after ${what}, a job of ${ms} ms that has taken its signal is ${state}`, async (t) => {
+      const { stop } = await startJob(t, async ({ signal }, sleep) => {
+        signal.throwIfAborted()
+        await sleep(ms)
+      })
+      t.has(await stop(options), { state })
+    })
+  }
+}
+
+for (const [how, handle] of Object.entries({
+  'has never taken its signal': (_, sleep) => sleep(8_000),
+  'returns a value': ({ signal }) => untilAborted(signal).catch(() => 'half'),
+})) {
+  t.test(`after the abort, a handler that ${how} has finished its job`, async (t) => {
+    const { stop } = await startJob(t, handle)
+    t.has(await stop(), { state: 'done' })
   })
-  t.has(await stop(), { state: 'done' })
-})
+}
 
 t.test('a handler that first looks at its signal after the abort has given up', async (t) => {
   const { stop } = await startJob(t, async (context, sleep) => {
-    await sleep(5_000)
+    await sleep(8_000)
     t.ok(context.signal.aborted)
   })
   t.has(await stop(), { state: 'waiting' })
