@@ -45,6 +45,8 @@ export interface ExchangeRequest {
   readonly mayWait: boolean
   /** Whether the worker lists a job with `attemptsMax: 1` in `held` before it starts it. */
   readonly takesOffers?: boolean | undefined
+  /** Whether the worker stops, so that its end is not the fault of its jobs. */
+  readonly isStopping?: boolean | undefined
   /** The sessions that have used the worker's state folder before this one. */
   readonly formerSessions?: readonly string[] | undefined
 }
@@ -93,6 +95,7 @@ const isRequest = hasFields({
   room: (room) => isCount(room) && (room as number) <= CONCURRENCY_MAX,
   mayWait: isBoolean,
   takesOffers: isOptional(isBoolean),
+  isStopping: isOptional(isBoolean),
   formerSessions: isOptional(isListOf(isWord)),
 })
 

@@ -68,6 +68,8 @@ export interface Lease {
   readonly session: string
   /** The setting at the time of the assignment, which the worker relies on. */
   readonly lostAfterMs: number
+  /** Whether the job has got this attempt back already, because its worker stops. */
+  readonly isRefunded?: true
 }
 
 /** The settings of a queue, which its journal keeps. */

@@ -9,13 +9,13 @@ const SUPERSEDED_MAX = 16
 /** @param outcome any but `done`. */
 export function changesOf(job: StoredJob, outcome: Outcome, now: number): Partial<StoredJob> {
   const { type, result, message = '', isUntouched } = outcome
-  const { attempt, attemptsLeft, attemptsMax } = job
+  const { attempt, attemptsLeft, attemptsMax, lease } = job
   if (type === 'released') {
     return {
       state: 'waiting',
       at: 0,
       attempt: isUntouched ? attempt - 1 : attempt,
-      attemptsLeft: Math.min(attemptsLeft + 1, attemptsMax),
+      attemptsLeft: lease?.isRefunded ? attemptsLeft : Math.min(attemptsLeft + 1, attemptsMax),
     }
   }
 

@@ -207,6 +207,7 @@ export class QueueMachine<Call> {
     session.isReplaced = false
     const held = new Set(request.held)
     this.#compareHeld(session, held, now)
+    if (request.isStopping) for (const job of session.running.keys()) this.#refund(job)
 
     const beatMs = held.size > 0 ? beatMsOf(this.#settings.lostAfterMs) : WAIT_MS_MAX
     const dueAt = request.mayWait ? now + Math.min(beatMs, WAIT_MS_MAX) : now
@@ -327,6 +328,16 @@ export class QueueMachine<Call> {
       if (job.offer === ticket && held.has(ticket)) this.#beginAttempt(job, ticket, session, now)
     }
     this.#endOffers(session)
+  }
+
+  /** The worker may be killed during its stop, and the host with it (jobs.md 4.10). */
+  #refund(job: Job): void {
+    const { attemptsMax, attemptsLeft, progress } = job
+    const lease = job.lease as Lease
+    if (attemptsMax === 1 || lease.isRefunded) return
+    const refunded: Lease = { ...lease, isRefunded: true }
+    this.jobs.change(job, { attemptsLeft: attemptsLeft + 1, lease: refunded, progress })
+    this.#effects.push({ type: 'save', job, isNew: false })
   }
 
   #endOffers({ offers }: Session): void {

@@ -64,7 +64,8 @@ export class WorkerMachine {
   readonly #effects = new Queue<WorkerEffect>()
   #sent: Sent | undefined
   #sequence = 0
-  #isLeaving = false
+  /** A worker that is `stopping` still takes jobs, and one that is `leaving` does not. */
+  #stage: 'working' | 'stopping' | 'leaving' = 'working'
   /** Undefined unless the worker pauses. */
   #resumeAt: number | undefined
   /** Empty once a host has got them. */
@@ -145,6 +146,7 @@ export class WorkerMachine {
       room: this.#takesJobs() ? Math.max(0, this.#concurrency - busyCount) : 0,
       mayWait: this.#hosts.size === 1 && hasAllOutcomes && !hasOffer && !this.#isDone(),
       takesOffers: true,
+      ...(this.#stage !== 'working' && { isStopping: true }),
       ...(namesFormer && { formerSessions: this.#formerSessions }),
     }
     this.#sent = { host, request, at: now }
@@ -202,9 +204,14 @@ export class WorkerMachine {
     holding.abortAt = NEVER
   }
 
+  /** The stop of the node has begun. It may wait for other work before it calls leave(). */
+  handleStop(): void {
+    if (this.#stage === 'working') this.#stage = 'stopping'
+  }
+
   /** The worker takes no more jobs. */
   leave(): void {
-    this.#isLeaving = true
+    this.#stage = 'leaving'
     this.#declineOffers()
   }
 
@@ -241,11 +248,11 @@ export class WorkerMachine {
   }
 
   #isDone(): boolean {
-    return this.#isLeaving && this.runningCount === 0
+    return this.#stage === 'leaving' && this.runningCount === 0
   }
 
   #takesJobs(): boolean {
-    return !this.#isLeaving && this.#resumeAt === undefined
+    return this.#stage !== 'leaving' && this.#resumeAt === undefined
   }
 
   #startOffer(holding: Holding): void {

@@ -71,10 +71,17 @@ export class Worker {
     this.#partingTimer = scope.timer(() => this.#part())
 
     scope.own(directoryOf(scope.lyre).watch(() => this.#handleHosts()))
+    scope.onStop('call', () => {
+      this.#machine.handleStop()
+      this.#wake?.()
+      return undefined
+    })
     scope.onStop('requests', (_, jobsMs) => {
       scope.after(jobsMs, () => this.#hurry())
       return this.#leave()
     })
+    // Only an exit after a signal skips the step above.
+    scope.onStop('flush', () => this.#isLeaving || this.#leaveAtExit())
     scope.onStop('unrepeatable', () => this.#awaitUnrepeatable())
     scope.onStop('exit', ({ unsent }) => {
       const what = 'the result of the job'
@@ -237,6 +244,18 @@ export class Worker {
     this.#machine.leave()
     this.#handleNews()
     return this.#loop
+  }
+
+  /** The open request has no time to return, so another one tells the hosts of the stop. */
+  #leaveAtExit(): void {
+    const machine = this.#machine
+    if (machine.runningCount === 0) return
+    machine.leave()
+    for (const host of this.#hosts) {
+      const request = machine.request(host.uuid, this.#scope.lyre.clock.uptime())
+      const limits = { timeoutMs: TRANSFER_MS, signal: undefined }
+      host.call('exchange', [request], limits).catch(() => {})
+    }
   }
 
   /** @returns undefined if the worker has no job that may run only once. */

@@ -512,3 +512,37 @@ t.test('jobs.md 6.3: after damage, a job that may run only once does not start',
     .map(({ state }) => state)
   t.same(states, ['done', 'failed', 'waiting'])
 })
+
+/** The worker `ada` stops during the second attempt of the job `a`. */
+function stopInSecondAttempt() {
+  const host = open()
+  host.add('a')
+  host.report('ada', host.take('ada'), 'interrupted')
+  const assignment = host.take('ada')
+  const request = { held: [assignment.ticket], room: 0, isStopping: true }
+  host.ask('ada', request)
+  const savedCount = host.effects.filter(({ type }) => type === 'save').length
+  return { ...host, assignment, savedCount, answer: host.ask('ada', request) }
+}
+
+t.test('jobs.md 4.10: a worker that is lost during its stop uses up no attempt', async (t) => {
+  const { answer, savedCount, saved } = stopInSecondAttempt()
+  t.same([answer.revoked, savedCount], [[], 1])
+  const restarted = open({}, { jobs: saved() })
+  restarted.pass(70_000)
+  t.has(restarted.job('a'), { state: 'waiting', attempt: 2, attemptsLeft: 2 })
+})
+
+t.test('jobs.md 4.10: a released job gets its attempt back only once', async (t) => {
+  const { assignment, report, job } = stopInSecondAttempt()
+  report('ada', assignment, 'released')
+  t.has(job('a'), { state: 'waiting', attemptsLeft: 2 })
+})
+
+t.test('jobs.md 4.10: a stop gives no second attempt to a job that may run once', async (t) => {
+  const { add, take, ask, pass, job } = open({ attemptsMax: 1 })
+  add('a')
+  ask('ada', { held: [take('ada').ticket], isStopping: true })
+  pass(70_000)
+  t.has(job('a'), { state: 'failed', error: { code: 'interrupted' } })
+})

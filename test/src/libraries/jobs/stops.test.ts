@@ -131,6 +131,27 @@ for (const [when, stopMs, error] of [
   })
 }
 
+for (const [how, end] of Object.entries({
+  'is killed during its stop': (lyre) => void lyre.stop(),
+  'exits at a signal': (lyre) => SIGNAL_STEPS.stopAtExit(lyre),
+})) {
+  t.test(`a worker that ${how} uses up no attempt`, async (t) => {
+    const house = await openWarehouse(t, { attemptsMax: 2 })
+    const { simulation, add, worker, run, result } = house
+    await add('a')
+    for (const name of ['ada', 'bob']) {
+      const lyre = await worker(name, (_, sleep) => sleep(600_000))
+      await run(3_000)
+      end(lyre)
+      await run(100)
+      simulation.crash(lyre)
+      await run(90_000)
+    }
+    await worker('carol')
+    t.same(await result('a'), { by: 'carol' })
+  })
+}
+
 t.test('a child process that is killed without a stop uses up an attempt', async (t) => {
   const { result } = await startJob(t, () => Promise.reject(killed))
   await t.rejects(result('a'), { code: 'failed', message: /killed$/ })
