@@ -209,26 +209,29 @@ export class LogBatchSender {
 
   /**
    * Follows the records that the application has logged so far (harmony.md 6.14).
-   * @returns a function that gives the collectors which want them, until one has confirmed them.
+   * @returns a function that gives the collectors which would save them, until one has confirmed
+   *   them.
    */
   watchTexts(): () => Uuid[] {
     const goals = [...this.#own.levelBuffers].map(([level, levelBuffer]) => {
       return { level, levelBuffer, position: levelBuffer.lastText }
     })
-    return () => {
-      const open = goals.filter(({ levelBuffer, position }) => levelBuffer.seen < position)
-      return [...this.#readers.values()].flatMap(({ uuid, subscription }) =>
-        open.some(({ level }) => level <= subscription.level) ? uuid : [],
-      )
-    }
+    return () =>
+      goals.flatMap(({ level, levelBuffer, position }) => {
+        const savers = this.#savers.filter(({ subscription }) => level <= subscription.level)
+        const confirmed = savers.map(({ positions }) => positionOf(positions, levelBuffer))
+        return Math.max(levelBuffer.given, ...confirmed) < position
+          ? savers.map(({ uuid }) => uuid)
+          : []
+      })
   }
 
   /**
-   * Follows the collectors that lack more records than a state folder keeps (log.md 7.11).
+   * Follows the saving collectors that lack more records than a state folder keeps (log.md 7.11).
    * @returns a function that gives those which have yet to confirm the records so far.
    */
   watchBacklogs(): () => Uuid[] {
-    const present = [...this.#expected, ...[...this.#readers.values()].map(({ uuid }) => uuid)]
+    const present = [...this.#expected, ...this.#savers.map(({ uuid }) => uuid)]
     const behind = [...new Set(present)].filter((uuid) => this.#hasBacklog(uuid))
     const goals = new Map<LevelBuffer, number>()
     for (const one of this.#own.levelBuffers.values()) goals.set(one, one.last)
@@ -401,9 +404,14 @@ export class LogBatchSender {
     return this.#expected.size > 0
   }
 
-  /** The level buffers that the collectors of a peer want, each with what they have confirmed. */
+  /** The collectors that save records, unlike viewers. */
+  get #savers(): Reader[] {
+    return [...this.#readers.values()].filter(({ subscription }) => subscription.keeps)
+  }
+
+  /** The level buffers that the savers of a peer want, each with what they have confirmed. */
   #cursorsOf(uuid: Uuid): { readonly levelBuffer: LevelBuffer; readonly position: number }[] {
-    const readers = [...this.#readers.values()].filter((reader) => reader.uuid === uuid)
+    const readers = this.#savers.filter((reader) => reader.uuid === uuid)
     return [...this.#own.levelBuffers].flatMap(([level, levelBuffer]) => {
       if (this.#expected.has(uuid)) return { levelBuffer, position: 0 }
       return readers

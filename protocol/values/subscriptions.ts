@@ -62,6 +62,9 @@ export function groupOfSubscription(subscription: string): string {
   return GROUP_START + subscription
 }
 
+/** A node that gets all values joins this group once it is known to read them (values.md 4.8). */
+export const READER_GROUP = GROUP_START + EVERY_KEY
+
 /** The subscription of a group, or undefined if it is another group. */
 export function subscriptionOfGroup(group: string): string | undefined {
   return group.startsWith(GROUP_START) ? group.slice(GROUP_START.length) : undefined

@@ -550,7 +550,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   #handleListener(type: keyof LyreEvents, handler: unknown): void {
     if (typeof handler !== 'function') throw new UsageError('on() takes an event and a function')
     warnOfUnknownEvent(this, 'a node', type, EVENT_NAMES)
-    if (type === 'value') this.#node.openValues()
+    if (type !== 'value') return
+    this.#node.openValues()
+    this.#node.announceReader()
   }
 
   /**
@@ -798,6 +800,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     checkObject('options', options)
     refuseUnknownOptions('events()', options, { signal: true })
     noteStandby(true)
+    this.#node.announceReader()
     return this.#events.openStream(checkSignal(options.signal), captureSite(this.events))
   }
 

@@ -1,7 +1,7 @@
 import { FORWARDED_GROUP, groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts'
 import { DESCRIPTIONS_CHANNEL } from '../../protocol/descriptions/descriptions.ts'
 import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
-import { EVERY_KEY } from '../../protocol/values/subscriptions.ts'
+import { EVERY_KEY, READER_GROUP } from '../../protocol/values/subscriptions.ts'
 import { captureSite } from '../base/call-site.ts'
 import { framesOf } from '../base/message-content.ts'
 import { SOCKET_NODE_OPENERS, type SocketNode } from '../base/socket-node.ts'
@@ -148,6 +148,7 @@ export class NodeAssembly {
       searchAtStart(core, this.openLists(), ending)
     if (core.settings.advertise !== undefined && core.sender.hasRoomForGroup)
       core.sender.joinAny(FORWARDED_GROUP)
+    if (core.settings.want?.includes(EVERY_KEY)) this.announceReader()
     if (core.settings.want?.length || this.#wantsValuesUnasked) this.openValues()
     return this.core.lifecycle.start((run) =>
       startRun(core, run, { signal, deliverEarlierRun, search }),
@@ -309,6 +310,14 @@ export class NodeAssembly {
     if (key.startsWith(LIBRARY_PREFIX)) return
     this.#unreadValues = undefined
     noteRead('key', key)
+    this.announceReader()
+  }
+
+  /** Lets the stops of peers wait for a node that names no keys (values.md 4.8). */
+  announceReader(): void {
+    const { settings, sender } = this.core
+    const wantsAll = settings.want?.includes(EVERY_KEY) ?? true
+    if (wantsAll && sender.hasRoomForGroup) sender.joinAny(READER_GROUP)
   }
 
   #countUnread(key: string): void {

@@ -29,7 +29,9 @@ export function settingsOf(lyre: object): Settings {
 
 /** The events for another process, which slows its senders only once it is seen to read. */
 export function openForwardedStream(lyre: object): EventStream {
-  return INTERNALS.require(lyre).core.events.openStream(undefined, undefined)
+  const node = INTERNALS.require(lyre)
+  node.announceReader()
+  return node.core.events.openStream(undefined, undefined)
 }
 
 export function lifecycleOf(lyre: object): Lifecycle {

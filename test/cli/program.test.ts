@@ -162,7 +162,7 @@ t.test('each flag has a variable, and the command line overrides it', async (t) 
   const [start = '', reply = ''] = pipe.lines
   t.match(JSON.parse(start), { name: 'bob', headers: { kind: 'test', x: 'y=z' } })
   t.match(JSON.parse(reply).diagnostics, {
-    groups: wholeList(['A', 'B', '~lyre/lyre/values']),
+    groups: wholeList(['A', 'B', '~lyre/lyre/wish/*', '~lyre/lyre/values']),
     beacon: { port: 6_000 },
   })
 

@@ -194,7 +194,7 @@ export class LogOutputs {
     return this.#unsentRecords?.waitingRunCount ?? 0
   }
 
-  /** The program's records need a collector, unless the state folder keeps them. */
+  /** The program's records need a collector that saves them, unless the state folder keeps them. */
   share(): Sharing[] {
     if (this.#isOff) return []
     const watches = [this.#batchSender.watchBacklogs()]

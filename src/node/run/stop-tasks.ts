@@ -76,9 +76,9 @@ export interface RunningWork {
   readonly ended: Promise<unknown>
 }
 
-/** Data of the program that one peer has to get, so that it outlives the node. */
+/** Data of the program that peers have to get, so that it outlives the node. */
 export interface Sharing {
-  /** The names of the peers that may still get it. Empty once one has it, or all are gone. */
+  /** The names of the peers that may still get it. Empty once enough have it, or all are gone. */
   awaited(): string[]
   /** Called after the wait. */
   lost?(): Unsent[]

@@ -49,7 +49,7 @@ export class ValueDelivery {
     return undefined
   }
 
-  /** Each value with `keepMs` has to reach one of the peers that subscribe to it. */
+  /** Each value with `keepMs` has to reach all its known readers, and at least one subscriber. */
   share(): Sharing[] {
     const { lastDeliveries } = this.#harmony
     const kept = this.#ownValues().filter(({ keepMs }) => keepMs > 0)
@@ -60,15 +60,19 @@ export class ValueDelivery {
       const isOwed = (uuid: Uuid): boolean => outgoing.isOwed(uuid, value.key)
       // A peer gets the values only after it has opened their channel, which a dropout delays.
       const members = this.#harmony.peers(GROUP).map(({ uuid }) => uuid)
-      const readers = [...outgoing.holdersOf(value.key), ...members.filter(isOwed)]
-      const watch = lastDeliveries.watchFirst(readers, (uuid) =>
-        isOwed(uuid) ? undefined : lastDeliveries.keptPositionOf(uuid),
+      const subscribers = [...outgoing.holdersOf(value.key), ...members.filter(isOwed)]
+      const goalOf = (uuid: Uuid): number | undefined =>
+        isOwed(uuid) ? undefined : lastDeliveries.keptPositionOf(uuid)
+      const readers = subscribers.filter((uuid) => this.#values.isReader(uuid))
+      const watches = [subscribers, ...readers.map((uuid) => [uuid])].map((uuids) =>
+        lastDeliveries.watchFirst(uuids, goalOf),
       )
+
       const lost = (): Unsent[] => {
-        const peers = watch.vanished()
+        const peers = [...new Set(watches.flatMap((watch) => watch.vanished()))]
         return peers.length === 0 ? [] : [{ ...this.#describe(value, peers), areGone: true }]
       }
-      return { awaited: watch.awaited, lost }
+      return { awaited: () => watches.flatMap((watch) => watch.awaited()), lost }
     })
   }
 

@@ -233,6 +233,11 @@ export class Values {
     return this.#own
   }
 
+  /** False for a peer that gets all values only by default, and may read none (values.md 4.8). */
+  isReader(uuid: Uuid): boolean {
+    return this.#peerSubscriptions.of(uuid) !== undefined
+  }
+
   own(): OwnValue[] {
     const now = this.#node.clock.now()
     return this.#own.list().map(({ key, data, group, keepMs, at }) => {

@@ -453,6 +453,18 @@ t.test('a stop awaits a collector that wants the last texts (harmony.md 6.14)', 
   t.strictSame(awaited(), [])
 })
 
+t.test('a viewer neither delays a stop nor ends its wait (harmony.md 6.14)', async (t) => {
+  const world = create(1e4)
+  const { courier } = world
+  world.deliver({ keeps: false })
+  for (let index = 0; index < 5_000; index++) world.log(INFO, 'wanted')
+  t.strictSame([courier.watchTexts()(), courier.watchBacklogs()()], [[], []])
+
+  world.deliver({ keeps: false })
+  courier.handleSubscription(FORMER, { ...SUBSCRIPTION, timeMs: TODAY }, world.instant())
+  t.strictSame([courier.watchTexts()(), courier.watchBacklogs()()], [[FORMER], [FORMER]])
+})
+
 t.test('only a short run with an unsaved error delays the next start (log.md 8.5)', async (t) => {
   const world = create()
   world.log(INFO, 'chatter')

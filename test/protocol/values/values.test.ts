@@ -10,6 +10,7 @@ import {
   groupOfSubscription,
   mayBeWanted,
   PeerSubscriptions,
+  READER_GROUP,
   subscriptionOfGroup,
 } from '../../../protocol/values/subscriptions.ts'
 import { encodeValue, encodeValues } from '../../../protocol/values/values.ts'
@@ -411,6 +412,12 @@ t.test('an owner that is told of no subscriptions sends everything (values.md 4.
   const own = new OwnValues(() => false, 1_000_000)
   own.handleEnter(READER)
   t.ok(own.isPending(READER))
+})
+
+t.test('a peer that says that it reads still gets all values (values.md 4.8)', async (t) => {
+  const subscriptions = new PeerSubscriptions()
+  subscriptions.add(READER, subscriptionOfGroup(READER_GROUP))
+  t.same(subscriptions.of(READER), new Set(['*']))
 })
 
 t.test('scopes name the groups of values before their message (values.md 5.1)', async (t) => {

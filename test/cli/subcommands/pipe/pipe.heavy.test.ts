@@ -140,7 +140,7 @@ t.test('a bad line is answered by an error that quotes it', async (t) => {
   node.type('{"diagnostics":true}')
   t.match(JSON.parse(await node.next('')), {
     reply: 'diagnostics',
-    diagnostics: { groups: wholeList(['~lyre/lyre/values', 'A']) },
+    diagnostics: { groups: wholeList(['~lyre/lyre/wish/*', '~lyre/lyre/values', 'A']) },
   })
 })
 

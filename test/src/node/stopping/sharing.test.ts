@@ -2,9 +2,11 @@
 
 import t from 'tap'
 import { Doc } from 'yjs'
+import { LOG_LEVELS } from '../../../../protocol/log/log.ts'
 import { watchLogs } from '../../../../src/index.ts'
 import { shareYjs } from '../../../../src/libraries/documents/yjs.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
+import { LogChannel } from '../../../../src/node/log/log-channel.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 /** `open` returns the function that produces the work. */
@@ -30,7 +32,11 @@ const WORK = {
   },
   'a record': {
     take: (peer, got) =>
-      void watchLogs(peer).on('line', ({ record }) => record?.text === 'soup' && got()),
+      void LogChannel.of(peer).collect({
+        subscription: () => ({ level: LOG_LEVELS.info, keeps: true }),
+        take: (_, { entries }) =>
+          entries.some(({ octets }) => octets && Buffer.from(octets).includes('soup')) && got(),
+      }),
     open: (lyre) => () => lyre.log('info', 'soup'),
     options: { log: { level: 'info' } },
   },
@@ -72,13 +78,6 @@ for (const [name, work] of Object.entries(WORK)) {
     t.strictSame(codes, [])
   })
 
-  t.test(`${name} waits for no second peer`, async (t) => {
-    const { simulation, job, near, far, holders, finish } = await begin(t, work)
-    simulation.partition([[job, near], [far]])
-    t.ok((await finish()).stopMs < 3_000)
-    t.strictSame([...holders], ['near'])
-  })
-
   t.test(`${name} is named if all peers have exited, unless a disk has it`, async (t) => {
     const { simulation, near, far, codes, finish } = await begin(t, work)
     for (const peer of [near, far]) simulation.crash(peer)
@@ -86,6 +85,74 @@ for (const [name, work] of Object.entries(WORK)) {
     t.equal(/unsent/.test(codes.join()), work.options?.state === undefined)
   })
 }
+
+for (const name of ['an entry of a map', 'an edit of a document', 'a record']) {
+  t.test(`${name} waits for no second peer`, async (t) => {
+    const { simulation, job, near, far, holders, finish } = await begin(t, WORK[name])
+    simulation.partition([[job, near], [far]])
+    t.ok((await finish()).stopMs < 3_000)
+    t.strictSame([...holders], ['near'])
+  })
+}
+
+t.test('a record does not wait for viewers', async (t) => {
+  const viewed = { ...WORK['a record'], take: (peer) => void watchLogs(peer) }
+  const { simulation, job, near, far, codes, finish } = await begin(t, viewed)
+  simulation.partition([[job], [near, far]])
+  t.ok((await finish()).stopMs < 2_000)
+  t.strictSame(codes, ['log-unsent'], 'as without any collector')
+})
+
+/**
+ * A sensor stops while the display is away for 8 s. A bell with default options is always there.
+ * @returns whether the stop has waited for the display.
+ */
+async function awaitsDisplay(t, { want, read, hasBell = true }) {
+  const bell = hasBell ? [{ name: 'bell' }] : []
+  const { simulation, nodes } = await startNodes(t, { want: [] }, { want }, ...bell)
+  const [sensor, display, ...others] = nodes
+  read?.(display)
+  await simulation.run(5_000)
+
+  const beganAt = simulation.now
+  simulation.partition([[sensor, ...others], [display]])
+  simulation.schedule(8_000, () => simulation.heal())
+  sensor.set('level', 1, { keepMs: 60_000 })
+  await simulation.runUntil(sensor.stop())
+  const hasWaited = simulation.now - beganAt > 8_000
+  t.equal(display.values().length, Number(hasWaited))
+  return hasWaited
+}
+
+for (const [who, display] of Object.entries({
+  'names its key': { want: 'level' },
+  'names all keys': { want: '*' },
+  'listens to values': { read: (lyre) => lyre.on('value', () => {}) },
+  'has listed values': { read: (lyre) => lyre.values('level') },
+  'loops over events': { read: (lyre) => lyre.events() },
+  'is its only subscriber': { hasBell: false },
+})) {
+  t.test(`values.md 4.8: a kept value waits for a peer that ${who}`, async (t) => {
+    t.ok(await awaitsDisplay(t, display))
+  })
+}
+
+for (const [who, display] of Object.entries({
+  'reads no values': {},
+  'reads only those of libraries': { read: (lyre) => lyre.want('lyre/files/*') },
+  'names other keys': { want: 'other', read: (lyre) => lyre.on('value', () => {}) },
+})) {
+  t.test(`values.md 4.8: a kept value does not wait for a peer that ${who}`, async (t) => {
+    t.notOk(await awaitsDisplay(t, display))
+  })
+}
+
+t.test('a kept value waits for each reader, and names one that has vanished', async (t) => {
+  const { simulation, far, holders, codes, finish } = await begin(t, WORK['a kept value'])
+  simulation.crash(far)
+  t.ok((await finish()).stopMs > 20_000)
+  t.strictSame([[...holders], codes], [['near'], ['work-unsent']])
+})
 
 t.test('a peer that closes a document during the stop is not awaited', async (t) => {
   const { simulation, nodes } = await startNodes(t, {}, {})
