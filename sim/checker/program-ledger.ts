@@ -18,6 +18,8 @@ const JOIN_MS = 10
 const VALUE_MS = 1_000
 /** A circle is found after a second. The rest is for the turns of a program's other waits. */
 const STANDSTILL_MS = 3_000
+/** After its event, a stop has at most its brief second, and the time to close. */
+const BRIEF_STOP_MS = 2_000
 /** On links that take longer, the handshakes with a peer do not fit into the search. */
 const TRAVEL_MS_MAX = 100
 
@@ -35,6 +37,8 @@ export class ProgramAccount {
   group: string | undefined
   /** Since when it runs, is in its group and reads. */
   readyAt = NEVER
+  /** Whether it has read values since before its start, so that each peer knows that. */
+  isKnownReader = false
   /** Whether a fault has ended its process, or has stopped its node with `lingerMs: 0`. */
   isCutShort = false
   /** Whether its stop has warned of messages without a confirmation. */
@@ -201,6 +205,28 @@ export class ProgramLedger {
   /** A program has got a message or a value after its event `stop`. */
   handleLateEvent(node: ProgramAccount, type: string): void {
     this.#report('I28', { node, expected: 'no message after the event stop', seen: type })
+  }
+
+  /** A program has got its event `stop` before its short hook has ended. */
+  handleLateHook(node: ProgramAccount): void {
+    this.#report('I28', { node, expected: 'the event stop after the hook', seen: 'it before' })
+  }
+
+  /** The stop of a program has ended, and no peer has needed any of its data. */
+  checkBriefStop(node: ProgramAccount, eventAt: number): void {
+    const { now } = this.#clock
+    // After a block, a node first meets its peers again.
+    const wasBlocked = this.#recentFaults.wasPaused([node.simulated], now - AFTERMATH_MS)
+    if (now - eventAt <= BRIEF_STOP_MS || wasBlocked) return
+    const seen = `it ${Math.round(now - eventAt)} ms after its event`
+    this.#report('I30', { node, expected: 'the end of a stop that owes nothing', seen })
+  }
+
+  /** The peers that have to get each kept value. */
+  readersAmong(peers: readonly Uuid[]): Uuid[] {
+    return [...this.#accounts].flatMap(({ simulated, isKnownReader }) =>
+      isKnownReader && isRunning(simulated) && peers.includes(simulated.uuid) ? simulated.uuid : [],
+    )
   }
 
   /** Call this after a calm, when each message has been handled or given up. */

@@ -11,6 +11,8 @@ interface LastValue {
   /** When the program first set a value. */
   readonly sinceAt: number
   /** The peers from the time of a kept value, until they exit. Empty once a node has that value. */
+  readonly subscribers: Set<Uuid>
+  /** Those of them that are known to read values, each until it has the value or exits. */
   readonly readers: Set<Uuid>
 }
 
@@ -26,19 +28,27 @@ export class ValueLedger {
   }
 
   /**
-   * @param readers the peers of which one has to get the value before the node has stopped.
+   * @param subscribers the peers of which one has to get the value before the node has stopped.
+   * @param readers the peers of which each has to.
    * @returns the value.
    */
-  addValue(owner: SimulatedNode, readers: readonly Uuid[]): number {
+  addValue(owner: SimulatedNode, subscribers: readonly Uuid[], readers: readonly Uuid[]): number {
     const number = ++this.#count
     const sinceAt = this.#lastValues.get(owner)?.sinceAt ?? this.#clock.now
-    this.#lastValues.set(owner, { number, sinceAt, readers: new Set(readers) })
+    this.#lastValues.set(owner, {
+      number,
+      sinceAt,
+      subscribers: new Set(subscribers),
+      readers: new Set(readers),
+    })
     return number
   }
 
   /** The stop of this node does not wait for its readers, or only for a limited time. */
   excuse(owner: SimulatedNode): void {
-    this.#lastValues.get(owner)?.readers.clear()
+    const last = this.#lastValues.get(owner)
+    last?.subscribers.clear()
+    last?.readers.clear()
   }
 
   /** Whether a program has had a value since this time. */
@@ -48,13 +58,23 @@ export class ValueLedger {
 
   handleEvent(node: SimulatedNode, event: LyreEvent, isRunning: (uuid: Uuid) => boolean): void {
     if (event.type === 'value') {
-      for (const { number, readers } of this.#lastValues.values())
-        if (number === event.value) readers.clear()
+      for (const { number, subscribers, readers } of this.#lastValues.values()) {
+        if (number !== event.value) continue
+        subscribers.clear()
+        readers.delete(node.uuid)
+      }
     } else if (event.type === 'exit') {
-      const wasReader = this.#lastValues.get(node)?.readers.delete(event.peer.uuid)
-      if (!wasReader || event.cause !== 'stop' || !isRunning(event.peer.uuid)) return
-      const expected = 'its stop to wait until a peer has its kept value'
-      this.#report('I30', { node: { simulated: node }, expected, seen: 'none has it' })
+      const { uuid } = event.peer
+      const last = this.#lastValues.get(node)
+      const wasSubscriber = last?.subscribers.delete(uuid)
+      const wasReader = last?.readers.delete(uuid)
+      if (!(wasSubscriber || wasReader) || event.cause !== 'stop' || !isRunning(uuid)) return
+      const expected = `its stop to wait until ${wasReader ? 'each reader' : 'a peer'} has its kept value`
+      this.#report('I30', {
+        node: { simulated: node },
+        expected,
+        seen: `${event.peer.name} lacks it`,
+      })
     }
   }
 

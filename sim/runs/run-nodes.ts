@@ -81,9 +81,14 @@ export class RunNodes {
 
   /** Stops a node. Without `lingerMs`, it waits for the recipients of its messages. */
   stop(slot: NodeSlot, lingerMs?: number): void {
+    this.stopBy(slot, () => slot.lyre.stop({ lingerMs }))
+  }
+
+  /** Like stop(), for a program that stops its node in its own way. */
+  stopBy(slot: NodeSlot, stop: () => Promise<void>): void {
     if (slot.state !== 'started' || slot.asleep) return
     slot.state = 'moving'
-    this.#settle(slot, slot.lyre.stop({ lingerMs }), 'stopped')
+    this.#settle(slot, stop(), 'stopped')
   }
 
   /** Stops a node whose start() has not resolved yet. */

@@ -3,6 +3,7 @@
  * nodes of this process share, so the product needs no hooks for them.
  */
 
+import { LogBatchSender } from '../../protocol/log/log-batch-sender.ts'
 import { SlowPrograms } from '../../protocol/peers/delivery/slow-programs.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import { StalledSessions } from '../../protocol/peers/liveness/stalled-sessions.ts'
@@ -19,6 +20,7 @@ import { Lifecycle } from '../../src/node/run/lifecycle.ts'
 import { Membership } from '../../src/node/security/membership.ts'
 import { ValueDelivery } from '../../src/node/stopping/value-delivery.ts'
 import { Mesh } from '../../src/node/transport/mesh.ts'
+import { Values } from '../../src/node/values/values.ts'
 import { Problems } from '../../src/node/warnings/problems.ts'
 
 export type Mutant = {
@@ -581,6 +583,31 @@ export const MUTANTS: readonly Mutant[] = [
     workload: 'obvious',
     faults: 'partition',
     make: () => wrap(ValueDelivery.prototype, 'share', () => []),
+  },
+  {
+    name: 'lets any subscriber confirm a kept value',
+    breaks: ['I30'],
+    workload: 'obvious',
+    faults: 'partition',
+    make: () => wrap(Values.prototype, 'isReader', () => false),
+  },
+  {
+    name: 'waits for a viewer of its log at a stop',
+    breaks: ['I30'],
+    workload: 'obvious',
+    faults: 'partition',
+    make: () =>
+      wrap(LogBatchSender.prototype, 'handleSubscription', (original, _, args) => {
+        const [uuid, subscription, instant] = args
+        return original(uuid, { ...subscription, keeps: true }, instant)
+      }),
+  },
+  {
+    name: 'calls hooks only after the handler of a signal',
+    breaks: ['I28'],
+    workload: 'obvious',
+    make: () =>
+      wrap(Lyre.prototype, 'beforeStop', (_, self: Lyre, [hook]) => self.onStop('flush', hook)),
   },
   {
     name: 'emits stop before it has stopped reading',

@@ -42,6 +42,12 @@ export interface Habits {
   readonly restMs: number
   /** After a signal, its process ends soon after the stop. */
   readonly end: 'stop' | 'signal'
+  /** How long its own handler of the signal takes. Undefined if it has none. */
+  readonly handlerMs: number | undefined
+  /** How long its hook of beforeStop() takes. Undefined if it has none. */
+  readonly hookMs: number | undefined
+  /** A writer sends nothing but its log, and a viewer follows the logs of its peers. */
+  readonly log: 'none' | 'writer' | 'viewer'
 }
 
 /**
@@ -58,7 +64,7 @@ export function drawHabits(random: Random, isBusy: boolean, bytesMax: number): H
   const relay = random.chance(isBusy ? 0.8 : 0.2)
     ? random.pick(['sender', 'audience'] as const)
     : 'none'
-  return {
+  const habits: Habits = {
     relay,
     hopCount: isBusy ? 2 : random.below(3),
     setUp: random.pick(['before', 'after'] as const),
@@ -72,7 +78,12 @@ export function drawHabits(random: Random, isBusy: boolean, bytesMax: number): H
     restMs: relay === 'none' && random.chance(0.5) ? 0 : random.below(30_000),
     // A signal ends a loop that waits for a second.
     end: relay === 'none' && random.chance(0.5) ? 'signal' : 'stop',
+    handlerMs: random.pick([undefined, 0, random.below(5_000)]),
+    hookMs: random.pick([undefined, 0, random.below(500)]),
+    log: random.pick(['none', 'none', 'none', 'viewer', 'viewer', 'writer'] as const),
   }
+  if (habits.log !== 'writer') return habits
+  return { ...habits, relay: 'none', bursts: [], keepMs: undefined, handlerMs: undefined }
 }
 
 /** Small limits, at which a few messages make a reader fall behind. */

@@ -1,6 +1,7 @@
 // One small program with default options, on one node. It tells the ledger what it does and gets.
 
 import { NO_BYTES, type Uuid } from '../../../protocol/base/bytes.ts'
+import { LogWatch } from '../../../src/node/collector/log-watch.ts'
 import type { EventStream } from '../../../src/node/events/event-stream.ts'
 import { type ReceivedMessage, text } from '../../../src/node/events/events.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
@@ -47,7 +48,12 @@ export class ObviousProgram {
     lyre.on('warning', ({ code }) => {
       this.#account.isWarned ||= code === 'work-unsent'
     })
-    if (habits.setUp === 'before') this.#setUp()
+    if (habits.hookMs !== undefined) this.#addHook(habits.hookMs)
+    if (habits.log === 'writer') lyre.logLevel = 'info'
+    if (habits.setUp === 'after') return
+
+    this.#setUp()
+    this.#account.isKnownReader = this.#stream !== undefined || lyre.listenerCount('value') > 0
   }
 
   /**
@@ -58,6 +64,7 @@ export class ObviousProgram {
     const { bursts, lookMs, restMs, end } = this.#habits
     this.#account.owedCount = 0
     this.#setUp()
+    if (this.#habits.log === 'viewer') this.#viewLogs()
     this.#account.readyAt = this.#around.simulation.now
     if (lookMs !== undefined) void this.#sleep(lookMs).then(() => this.#look())
 
@@ -73,19 +80,61 @@ export class ObviousProgram {
     return this.#isActing
   }
 
-  /**
-   * If this program ends by a signal, sends it. Call it right before the stop that follows run().
-   */
-  prepareEnd(): void {
-    if (this.#habits.end === 'stop') return
+  /** Runs the stop that follows run(). */
+  async end(): Promise<void> {
+    const lyre = this.#lyre
+    const { end, log } = this.#habits
+    const { simulation, ledger } = this.#around
+    let eventAt = simulation.now
+    lyre.once('stop', () => {
+      eventAt = simulation.now
+    })
+
+    if (log === 'writer') lyre.log('info', 'the work is done')
+    await (end === 'stop' ? lyre.stop() : this.#stopAtSignal())
+    if (log === 'writer') ledger.checkBriefStop(this.#account, eventAt)
+  }
+
+  async #stopAtSignal(): Promise<void> {
+    const { handlerMs } = this.#habits
+    const { simulation, ledger } = this.#around
     const stream = this.#stream
-    this.#around.ledger.handleSignal(this.#account)
+    ledger.handleSignal(this.#account)
+    ledger.values.excuse(this.#account.simulated)
+
     SIGNAL_STEPS.noteSignal(this.#lyre)
-    this.#around.ledger.values.excuse(this.#account.simulated)
-    void this.#lyre
-      .stop()
-      .then(() => this.#around.simulation.sleep(EXIT_MS))
-      .then(() => stream?.return())
+    const cleanup = handlerMs === undefined ? undefined : this.#handleSignal(handlerMs)
+    await SIGNAL_STEPS.stopAfterSignal(this.#lyre, cleanup)
+    void simulation.sleep(EXIT_MS).then(() => stream?.return())
+  }
+
+  /** The program's own handler of the signal has a last message. */
+  async #handleSignal(handlerMs: number): Promise<void> {
+    await this.#sleep(handlerMs)
+    if (this.#lyre.state === 'stopping') await this.#shout(0, NO_BYTES)
+  }
+
+  /** The hook writes to a file, which the program closes at the event `stop`. */
+  #addHook(hookMs: number): void {
+    let isDue = true
+    this.#lyre.beforeStop(async ({ timeoutMs }) => {
+      // A fault may stop the node without any time.
+      isDue = hookMs < timeoutMs
+      if (hookMs > 0 && isDue) await this.#sleep(hookMs)
+      isDue = false
+    })
+    this.#lyre.on('stop', () => {
+      if (isDue) this.#around.ledger.handleLateHook(this.#account)
+      isDue = true
+    })
+  }
+
+  #viewLogs(): void {
+    const watch = new LogWatch(this.#lyre, 'info')
+    const remove = this.#lyre.beforeStop(() => {
+      remove()
+      watch.close()
+    })
   }
 
   /** A signal does most harm while messages wait. It comes in a turn of its own. */
@@ -222,8 +271,9 @@ export class ObviousProgram {
     if (keepMs === undefined || !this.#isActing) return
 
     const isAwaited = keepMs > 0 && !this.#account.isCutShort
-    const readers = isAwaited ? lyre.peers().map(({ uuid }) => uuid) : []
-    lyre.set('level', ledger.values.addValue(this.#account.simulated, readers), { keepMs })
+    const peers = isAwaited ? lyre.peers().map(({ uuid }) => uuid) : []
+    const value = ledger.values.addValue(this.#account.simulated, peers, ledger.readersAmong(peers))
+    lyre.set('level', value, { keepMs })
   }
 
   /** The node's own timers would count as something that its stop has left behind. */

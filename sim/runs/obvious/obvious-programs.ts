@@ -62,9 +62,7 @@ export class ObviousPrograms implements Workload {
     const { lyre } = slot
     const program = this.#programs.get(lyre)
     void program?.run().then((isDone) => {
-      if (!isDone || slot.lyre !== lyre) return
-      program.prepareEnd()
-      this.#runNodes?.stop(slot)
+      if (isDone && slot.lyre === lyre) this.#runNodes?.stopBy(slot, () => program.end())
     })
   }
 
