@@ -67,30 +67,30 @@ export class Shutdown {
   async stop(readers: readonly RunningWork[], awaitsRequests: boolean): Promise<void> {
     const steps: Step[] = [
       // Readers finish what they have taken while everything still works.
-      { name: 'readers', limit: 'forReaders', begin: () => this.#follow(readers) },
-      { name: 'grace', limit: 'forGrace', begin: () => this.#endWork(awaitsRequests) },
+      { name: 'readers', limit: 'readers', begin: () => this.#follow(readers) },
+      { name: 'grace', limit: 'grace', begin: () => this.#endWork(awaitsRequests) },
       { name: 'hooks', limit: 'brief', begin: (limit) => this.#callHooks('hooks', limit) },
-      { name: 'cleanup', limit: 'forCleanup', begin: () => this.#letProgramCleanUp() },
+      { name: 'cleanup', limit: 'cleanup', begin: () => this.#letProgramCleanUp() },
       // A handler may still use a library, but it may also wait for one to close.
       { name: 'libraries', limit: 'brief', begin: (limit) => this.#callHooks('flush', limit) },
-      { name: 'handlers', limit: 'forHandlers', begin: () => this.#letHandlersReturn() },
-      { name: 'unrepeatable', limit: 'forUnrepeatable', begin: () => this.#letJobsFinish() },
+      { name: 'handlers', limit: 'handlers', begin: () => this.#letHandlersReturn() },
+      { name: 'unrepeatable', limit: 'unrepeatable', begin: () => this.#letJobsFinish() },
       // Peers get the entries of a store only while it is open.
-      { name: 'reunion', limit: 'forSharing', begin: () => this.#awaitReunion() },
-      { name: 'share', limit: 'forSharing', begin: () => this.#share() },
+      { name: 'reunion', limit: 'holders', begin: () => this.#awaitReunion() },
+      { name: 'share', limit: 'holders', begin: () => this.#share() },
       { name: 'stores', limit: 'brief', begin: (limit) => this.#closeStores(limit) },
       // Hooks may have produced more, and a young node meets its peers only now.
       { name: 'deliver', limit: 'brief', begin: (limit) => this.#handOver(limit) },
-      { name: 'last reunion', limit: 'forSharing', begin: () => this.#awaitReunion() },
-      { name: 'last share', limit: 'forSharing', begin: () => this.#share() },
+      { name: 'last reunion', limit: 'holders', begin: () => this.#awaitReunion() },
+      { name: 'last share', limit: 'holders', begin: () => this.#share() },
       { name: 'held messages', limit: 'brief', begin: () => void this.#node.sender.reunion.end() },
       // A peer closes its connections soon after our goodbye, which would cut off what is still on
       // its way. So peers confirm it first (harmony.md 6.6 to 6.8).
       ...this.#confirmationSteps(),
       // The log comes last, so that it has the warnings of all other steps.
       { name: 'losses', limit: 'brief', begin: () => this.#warnOfLosses() },
-      { name: 'log', limit: 'forLog', begin: () => this.#deliverLog() },
-      { name: 'goodbye', limit: 'forGoodbye', begin: (limit) => this.#sayGoodbyeAndClose(limit) },
+      { name: 'log', limit: 'log', begin: () => this.#deliverLog() },
+      { name: 'goodbye', limit: 'goodbye', begin: (limit) => this.#sayGoodbyeAndClose(limit) },
     ]
 
     const hasNetwork = this.#run.network !== undefined
@@ -110,7 +110,7 @@ export class Shutdown {
 
   /** The process exits after a signal, so the steps that the program relies on begin at once. */
   handleExit(): void {
-    const limit = this.#deadlines.brief()
+    const limit = this.#deadlines.limits.brief()
     this.#callHooks('hooks', limit)
     if (!this.#run.isAnnounced) this.#node.events.emitStop()
     this.#callHooks('flush', limit)
@@ -119,14 +119,14 @@ export class Shutdown {
   #confirmationSteps(): Step[] {
     return [
       { name: 'peers', limit: 'brief', begin: () => this.#askPeers() },
-      { name: 'recipients', limit: 'forRecipients', begin: () => this.#awaitRecipients() },
+      { name: 'recipients', limit: 'recipients', begin: () => this.#awaitRecipients() },
     ]
   }
 
   /** A step that runs out of time ends, and the next one begins. */
   async #take(steps: readonly Step[]): Promise<void> {
     for (const step of steps) {
-      const limit = this.#deadlines[step.limit]()
+      const limit = this.#deadlines.limits[step.limit]()
       const wait = step.begin(limit)
       if (wait instanceof Promise) {
         this.#askForeignPeers()
@@ -174,7 +174,7 @@ export class Shutdown {
     if (this.#deadlines.isPatient) {
       const now = this.#node.driver.now()
       this.#announcement.set(now + BRIEF_MS)
-      this.#hurryTimer.set(now + this.#deadlines.brief().timeoutMs)
+      this.#hurryTimer.set(now + this.#deadlines.limits.brief().timeoutMs)
     }
 
     this.#rounds = [...this.#run.tasksOf('rounds')].flatMap((task) => task() ?? [])

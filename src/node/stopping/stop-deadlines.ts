@@ -28,10 +28,24 @@ export interface Limit extends DeliveryLimits {
   readonly isExtra: boolean
 }
 
-export type LimitName = 'brief' | Extract<keyof StopDeadlines, `for${string}`>
+export type LimitName = keyof StopDeadlines['limits']
 
-/** Each method gives the limit of a step that begins now. */
 export class StopDeadlines {
+  /** Each gives the limit of a step that begins now. */
+  readonly limits = {
+    brief: (): Limit => this.#brief(),
+    readers: (): Limit => this.#extra(this.#readersMs),
+    grace: (): Limit => this.#brief(GRACE_SHARE),
+    // handler-cleanup.ts ends this wait, because its time counts from the signal.
+    cleanup: (): Limit => this.#extra(NEVER),
+    handlers: (): Limit => this.#beforeStores(this.#brief().timeoutMs + HANDLERS_MS),
+    unrepeatable: (): Limit => this.#extra(this.#unrepeatableUntil - this.#now()),
+    holders: (): Limit => this.#beforeStores(NEVER),
+    // A dead recipient exits by itself.
+    recipients: (): Limit => this.#limit(this.isPatient ? NEVER : 0),
+    log: (): Limit => this.#limit(Math.min(this.#logMs(), LOG_MS_MAX)),
+    goodbye: (): Limit => this.#limit(this.#goodbyeMs()),
+  }
   /** Whether the program has asked for more time than the brief steps get by default. */
   readonly isProlonged: boolean
   /** Whether handlers and recipients get longer than the brief steps. */
@@ -67,52 +81,6 @@ export class StopDeadlines {
     return this.isPatient || this.isProlonged
   }
 
-  brief(share = 1): Limit {
-    return this.#limit(this.#leftMs(WAITING_SHARE) * share)
-  }
-
-  forReaders(): Limit {
-    return this.#extra(this.#readersMs)
-  }
-
-  forGrace(): Limit {
-    return this.brief(GRACE_SHARE)
-  }
-
-  /** handler-cleanup.ts has this limit, because it counts from the signal. */
-  forCleanup(): Limit {
-    return this.#extra(NEVER)
-  }
-
-  /** If the program has named a `lingerMs`, the stores need a part of it to close. */
-  forHandlers(): Limit {
-    if (!this.isPatient) return this.brief(1 - GRACE_SHARE)
-    return this.#extra(this.brief().timeoutMs + HANDLERS_MS)
-  }
-
-  forUnrepeatable(): Limit {
-    return this.#extra(this.#unrepeatableUntil - this.#now())
-  }
-
-  forSharing(): Limit {
-    return this.isPatient ? this.#extra(NEVER) : this.brief(1 - GRACE_SHARE)
-  }
-
-  /** A dead recipient exits by itself. */
-  forRecipients(): Limit {
-    return this.#limit(this.isPatient ? NEVER : 0)
-  }
-
-  forLog(): Limit {
-    const timeoutMs = Math.max(this.brief().timeoutMs, this.#reservedMs())
-    return this.#limit(Math.min(timeoutMs, LOG_MS_MAX))
-  }
-
-  forGoodbye(): Limit {
-    const timeoutMs = Math.max(this.#leftMs(), this.isPatient ? this.#reservedMs() : 0)
-    return this.#limit(this.#signal?.aborted ? 0 : timeoutMs)
-  }
-
   jobsMs(): number {
     return this.isPatient ? JOBS_MS : Math.min(JOBS_MS, this.#leftMs() * GRACE_SHARE)
   }
@@ -129,6 +97,15 @@ export class StopDeadlines {
     this.#beganAt = this.#now()
   }
 
+  #logMs(): number {
+    return Math.max(this.#brief().timeoutMs, this.#reservedMs())
+  }
+
+  #goodbyeMs(): number {
+    if (this.#signal?.aborted) return 0
+    return Math.max(this.#leftMs(), this.isPatient ? this.#reservedMs() : 0)
+  }
+
   #leftMs(share = 1): number {
     return this.#briefMs * share - (this.#now() - this.#beganAt)
   }
@@ -140,6 +117,15 @@ export class StopDeadlines {
 
   #limit(timeoutMs: number): Limit {
     return { signal: this.#signal, timeoutMs: Math.max(0, timeoutMs), isExtra: false }
+  }
+
+  #brief(share = 1): Limit {
+    return this.#limit(this.#leftMs(WAITING_SHARE) * share)
+  }
+
+  /** If the program has named a `lingerMs`, the stores need a part of it to close. */
+  #beforeStores(patientMs: number): Limit {
+    return this.isPatient ? this.#extra(patientMs) : this.#brief(1 - GRACE_SHARE)
   }
 
   #extra(timeoutMs: number): Limit {
