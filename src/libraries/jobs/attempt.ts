@@ -32,6 +32,8 @@ export interface Workplace {
 
 export class Attempt {
   readonly assignment: Assignment
+  /** Whether the handler has called stop(), which it may be awaiting. */
+  isStopper = false
   readonly #place: Workplace
   /** Undefined until the handler looks at its signal. */
   #controller: AbortController | undefined
@@ -42,6 +44,11 @@ export class Attempt {
   constructor(place: Workplace, assignment: Assignment) {
     this.#place = place
     this.assignment = assignment
+  }
+
+  /** Whether a stop first waits for the handler, and then aborts it. */
+  get isAbortable(): boolean {
+    return this.#cause === undefined && !this.isStopper && !this.assignment.isOnce
   }
 
   abort(cause: AbortCause): void {

@@ -6,6 +6,7 @@
 import { toHex } from '../../../protocol/base/bytes.ts'
 import { CONCURRENCY_MAX } from '../../../protocol/jobs/exchange.ts'
 import type { QueueSettings } from '../../../protocol/jobs/jobs.ts'
+import { createAsyncStore } from '../../host/system/async-store.ts'
 import { sha256 } from '../../host/system/hash.ts'
 import {
   checkInteger,
@@ -122,6 +123,7 @@ export async function work<Queue extends QueueDefinition>(
       scope,
       queue,
       handler: handler as JobHandler<unknown, unknown>,
+      contexts: createAsyncStore(),
       session,
       concurrency,
       store,

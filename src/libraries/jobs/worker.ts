@@ -4,6 +4,7 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import { type Assignment, readAnswer } from '../../../protocol/jobs/exchange.ts'
 import { WorkerMachine, type WorkerPast } from '../../../protocol/jobs/worker-machine.ts'
+import type { AsyncStore } from '../../host/host.ts'
 import { listNames, type ResettableTimer, type RunningWork, type Scope, sanitize } from '../kit.ts'
 import { Attempt, type Workplace } from './attempt.ts'
 import { workerServiceOf } from './definition.ts'
@@ -24,6 +25,8 @@ const UNREACHABLE_MS = 30_000
 const PARTING_MS = { saved: 2_000, unsaved: 20_000 } as const
 
 export interface WorkerSetup extends Omit<Workplace, 'onProgress' | 'onPause'> {
+  /** Tells which handler calls stop(). */
+  readonly contexts: AsyncStore<Attempt>
   /** Random for each worker. */
   readonly session: string
   readonly concurrency: number
@@ -36,6 +39,7 @@ export class Worker {
   readonly #scope: Scope
   readonly #place: Workplace
   readonly #store: OutcomeStore | undefined
+  readonly #contexts: AsyncStore<Attempt>
   readonly #session: string
   readonly #machine: WorkerMachine
   readonly #attempts = new Map<string, Attempt>()
@@ -49,12 +53,14 @@ export class Worker {
   #hosts: readonly HostLink[] = []
   /** Ends the present wait of the loop, which is a rest or a held answer. */
   #wake: (() => void) | undefined
+  /** Ends the wait of a stop for the jobs that it would abort. */
+  #handleAbortableDone: (() => void) | undefined
   /** Ends the wait of a stop for the jobs that may run only once. */
   #handleUnrepeatableDone: (() => void) | undefined
   #isLeaving = false
   #isUnheard = false
 
-  constructor({ session, concurrency, store, past, ...place }: WorkerSetup) {
+  constructor({ contexts, session, concurrency, store, past, ...place }: WorkerSetup) {
     const { scope } = place
     this.#scope = scope
     this.#place = {
@@ -63,6 +69,7 @@ export class Worker {
       onPause: (ms) => this.#pause(ms),
     }
     this.#store = store
+    this.#contexts = contexts
     this.#session = session
     this.#machine = new WorkerMachine(session, concurrency, past)
     this.#leaseTimer = scope.timer(() => this.#checkLeases())
@@ -72,15 +79,18 @@ export class Worker {
 
     scope.own(directoryOf(scope.lyre).watch(() => this.#handleHosts()))
     scope.onStop('call', () => {
+      const caller = contexts.getStore()
+      if (caller?.assignment.isOnce === false) caller.isStopper = true
       this.#machine.handleStop()
-      this.#wake?.()
+      this.#handleNews()
       return undefined
     })
-    scope.onStop('requests', (_, jobsMs) => {
-      scope.after(jobsMs, () => this.#hurry())
+    scope.onStop('jobs', () => this.#awaitAbortable())
+    scope.onStop('requests', () => {
+      if (this.#hasAbortable) this.#hurry()
       return this.#leave()
     })
-    // Only an exit after a signal skips the step above.
+    // Only an exit after a signal skips the steps above.
     scope.onStop('flush', () => this.#isLeaving || this.#leaveAtExit())
     scope.onStop('unrepeatable', () => this.#awaitUnrepeatable())
     scope.onStop('exit', ({ unsent }) => {
@@ -91,6 +101,7 @@ export class Worker {
       this.#reportAbandoned()
       this.#hurry()
       this.#part()
+      contexts.disable()
     })
     this.#handleHosts()
     this.#loop = this.#run()
@@ -104,9 +115,15 @@ export class Worker {
     await this.#scope.undone()
   }
 
-  /** Whether it is leaving, and all its handlers have ended. */
+  /** Whether it is leaving, and all its handlers have ended, except those that called stop(). */
   get #isDone(): boolean {
-    return this.#isLeaving && this.#machine.runningCount === 0
+    if (!this.#isLeaving) return false
+    const stoppers = [...this.#attempts.values()].filter(({ isStopper }) => isStopper)
+    return this.#machine.runningCount === stoppers.length
+  }
+
+  get #hasAbortable(): boolean {
+    return [...this.#attempts.values()].some(({ isAbortable }) => isAbortable)
   }
 
   /** Whether a stop would lose outcomes. */
@@ -121,7 +138,7 @@ export class Worker {
       const restMs =
         host === undefined ? this.#handleSilence('none is present') : await this.#ask(host)
       const hasToldAll = host === undefined || (restMs < RETRY_MS && !this.#machine.hasNews)
-      if (wasDone && hasToldAll && !this.#hasUnsaved) break
+      if (wasDone && this.#isDone && hasToldAll && !this.#hasUnsaved) break
       if (restMs > 0 && !this.#parted.signal.aborted) await this.#rest(restMs)
     }
 
@@ -135,7 +152,8 @@ export class Worker {
     const { clock } = this.#scope.lyre
     const machine = this.#machine
     const limits = { timeoutMs: TRANSFER_MS, signal: this.#parted.signal }
-    const request = machine.request(host.uuid, clock.uptime())
+    const planned = machine.request(host.uuid, clock.uptime())
+    const request = this.#isDone ? { ...planned, mayWait: false } : planned
     const asking = host.call('exchange', [request], limits)
     this.#wake = () => {
       this.#wake = undefined
@@ -206,7 +224,7 @@ export class Worker {
   async #start(assignment: Assignment, queue: string): Promise<void> {
     const attempt = new Attempt(this.#place, assignment)
     this.#attempts.set(assignment.ticket, attempt)
-    const outcome = await attempt.run()
+    const outcome = await this.#contexts.run(attempt, () => attempt.run())
     this.#attempts.delete(assignment.ticket)
     if (this.#scope.isClosed) return
 
@@ -234,6 +252,7 @@ export class Worker {
   }
 
   #handleNews(): void {
+    if (this.#handleAbortableDone && !this.#hasAbortable) this.#handleAbortableDone()
     if (this.#isDone) this.#partingTimer.within(PARTING_MS[this.#hasUnsaved ? 'unsaved' : 'saved'])
     this.#wake?.()
   }
@@ -258,6 +277,15 @@ export class Worker {
     }
   }
 
+  #awaitAbortable(): RunningWork | undefined {
+    void this.#leave()
+    if (!this.#hasAbortable) return undefined
+    const ended = new Promise<void>((resolve) => {
+      this.#handleAbortableDone = resolve
+    })
+    return this.#describeWait(ended)
+  }
+
   /** @returns undefined if the worker has no job that may run only once. */
   #awaitUnrepeatable(): RunningWork | undefined {
     if (!this.#machine.hasUnrepeatable) return undefined
@@ -265,6 +293,10 @@ export class Worker {
       this.#handleUnrepeatableDone = resolve
       void this.#loop.then(resolve)
     })
+    return this.#describeWait(ended)
+  }
+
+  #describeWait(ended: Promise<void>): RunningWork {
     return { name: `a job of the queue ${this.#place.queue.name}`, ended }
   }
 

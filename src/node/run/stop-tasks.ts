@@ -91,13 +91,12 @@ export interface Sharing {
 interface Steps {
   /** stop() was called, and its caller is still running. Readers finish what they have taken. */
   call(): RunningWork | undefined
+  /** Workers take no more jobs, and the running ones go on while everything still works. */
+  jobs(): RunningWork | undefined
   /** Loops and the terms of leaders end, and their work finishes. */
   rounds(): RunningWork | undefined
-  /**
-   * New requests of peers are refused, and running ones finish. `hurry` asks them to give up. Jobs
-   * may go on for `jobsMs` instead.
-   */
-  requests(hurry: AbortSignal, jobsMs: number): Promise<unknown> | undefined
+  /** New requests of peers are refused, and running ones finish. `hurry` asks them to give up. */
+  requests(hurry: AbortSignal): Promise<unknown> | undefined
   /** The hooks of `lyre.beforeStop()` begin. */
   hooks: Steps['flush']
   /** Libraries send or save what is queued, after the program's own handler of a signal. */

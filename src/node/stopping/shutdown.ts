@@ -66,15 +66,16 @@ export class Shutdown {
    */
   async stop(readers: readonly RunningWork[], awaitsRequests: boolean): Promise<void> {
     const steps: Step[] = [
-      // Readers finish what they have taken while everything still works.
+      // Readers and jobs finish what they have taken while everything still works.
       { name: 'readers', limit: 'readers', begin: () => this.#follow(readers) },
+      { name: 'jobs', limit: 'jobs', begin: () => this.#letFinish('jobs') },
       { name: 'grace', limit: 'grace', begin: () => this.#endWork(awaitsRequests) },
       { name: 'hooks', limit: 'brief', begin: (limit) => this.#callHooks('hooks', limit) },
       { name: 'cleanup', limit: 'cleanup', begin: () => this.#letProgramCleanUp() },
       // A handler may still use a library, but it may also wait for one to close.
       { name: 'libraries', limit: 'brief', begin: (limit) => this.#callHooks('flush', limit) },
       { name: 'handlers', limit: 'handlers', begin: () => this.#letHandlersReturn() },
-      { name: 'unrepeatable', limit: 'unrepeatable', begin: () => this.#letJobsFinish() },
+      { name: 'unrepeatable', limit: 'unrepeatable', begin: () => this.#letFinish('unrepeatable') },
       // Peers get the entries of a store only while it is open.
       { name: 'reunion', limit: 'holders', begin: () => this.#awaitReunion() },
       { name: 'share', limit: 'holders', begin: () => this.#share() },
@@ -179,7 +180,7 @@ export class Shutdown {
 
     this.#rounds = [...this.#run.tasksOf('rounds')].flatMap((task) => task() ?? [])
     const requests = [...this.#run.tasksOf('requests')]
-      .flatMap((task) => task(this.#hurry.signal, this.#deadlines.jobsMs()) ?? [])
+      .flatMap((task) => task(this.#hurry.signal) ?? [])
       .map((ended) => ({ name: 'a running call', ended }))
     this.#handlers = [...this.#rounds, ...(awaitsRequests ? requests : [])]
     return { isDone: this.#follow(this.#handlers).isDone }
@@ -206,9 +207,9 @@ export class Shutdown {
     return { isDone, awaited: this.#deadlines.isPatient ? awaited : undefined, end }
   }
 
-  /** A timeout gives no warning here, because the worker names its jobs. */
-  #letJobsFinish(): Wait {
-    return this.#follow([...this.#run.tasksOf('unrepeatable')].flatMap((task) => task() ?? []))
+  /** A timeout gives no warning here, because the worker aborts or names its jobs. */
+  #letFinish(step: 'jobs' | 'unrepeatable'): Wait {
+    return this.#follow([...this.#run.tasksOf(step)].flatMap((task) => task() ?? []))
   }
 
   /** After a block of the program, its messages wait until the node has met its peers again. */

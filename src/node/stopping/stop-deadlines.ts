@@ -35,6 +35,10 @@ export class StopDeadlines {
   readonly limits = {
     brief: (): Limit => this.#brief(),
     readers: (): Limit => this.#extra(this.#readersMs),
+    jobs: (): Limit =>
+      this.isPatient
+        ? this.#extra(JOBS_MS)
+        : this.#limit(Math.min(JOBS_MS, this.#leftMs() * GRACE_SHARE)),
     grace: (): Limit => this.#brief(GRACE_SHARE),
     // handler-cleanup.ts ends this wait, because its time counts from the signal.
     cleanup: (): Limit => this.#extra(NEVER),
@@ -79,10 +83,6 @@ export class StopDeadlines {
   /** Whether the stop waits until peers hold the data that should outlive the node. */
   get awaitsHolders(): boolean {
     return this.isPatient || this.isProlonged
-  }
-
-  jobsMs(): number {
-    return this.isPatient ? JOBS_MS : Math.min(JOBS_MS, this.#leftMs() * GRACE_SHARE)
   }
 
   /** How long each participant may take to close, after the connections are closed. */

@@ -187,8 +187,96 @@ for (const [what, seconds, options, isSignalled] of [
   })
 }
 
-t.test('a job that may run again does not prolong a stop', async (t) => {
+t.test('a job that may run again gets only the time of a call after its abort', async (t) => {
   const { stop, warnings } = await startJob(t, (_, sleep) => sleep(600_000))
-  t.has(await stop(), { state: 'running', seconds: 31 })
+  t.has(await stop(), { state: 'running', seconds: 5 + 31 })
   t.strictSame(warnings, [])
+})
+
+/** Notes the hook and the event `stop` with the second in which they come. */
+function noteOrder({ ada, simulation }, order) {
+  const beganAt = simulation.now
+  const note = (what) => order.push(`${what} ${Math.floor((simulation.now - beganAt) / 1_000)}`)
+  ada.beforeStop(() => void note('hook'))
+  ada.on('stop', () => note('stop'))
+}
+
+for (const [what, handle, expected, settings] of [
+  ['a job that finishes', (_, sleep) => sleep(3_500), ['job', 'hook 3', 'stop 3']],
+  ['the abort of a long job', ({ signal }) => untilAborted(signal), ['job', 'hook 5', 'stop 5']],
+  ['5 s of a job that goes on', (_, sleep) => sleep(9_000), ['hook 5', 'stop 6', 'job']],
+  [
+    'no job that may run once',
+    (_, sleep) => sleep(3_500),
+    ['hook 0', 'stop 1', 'job'],
+    { attemptsMax: 1 },
+  ],
+]) {
+  t.test(`the hooks and the event stop wait for ${what}`, async (t) => {
+    const order = []
+    const noting = (...args) => handle(...args).finally(() => order.push('job'))
+    const house = await startJob(t, noting, settings)
+    noteOrder(house, order)
+    await house.stop()
+    t.same(order, expected)
+  })
+}
+
+t.test('a job gets the events of its node during a stop', async (t) => {
+  const house = await startJob(t, async (_, sleep) => {
+    await sleep(2_000)
+    const heard = new Promise((resolve) => house.ada.on('value', resolve))
+    house.shop.set('level', 20)
+    await heard
+  })
+  t.has(await house.stop(), { state: 'done', seconds: 2 })
+})
+
+for (const [when, stopMs] of [
+  ['begins the stop', undefined],
+  ['joins a stop', 500],
+]) {
+  t.test(`a job that ${when} and awaits it is not waited for`, async (t) => {
+    let stoppingMs: number | undefined
+    const house = await startJob(t, async (_, sleep) => {
+      await sleep(1_000)
+      const calledAt = house.simulation.now
+      await house.ada.stop()
+      stoppingMs = house.simulation.now - calledAt
+    })
+    if (stopMs !== undefined) await house.run(stopMs).then(() => house.stop())
+    await house.run(2_000)
+    t.ok(stoppingMs < 200)
+  })
+}
+
+t.test('a job that calls stop() as its last step is done', async (t) => {
+  const { ada, run, until, queue } = await startJob(t, async ({ signal }, sleep) => {
+    await sleep(1_000)
+    signal.throwIfAborted()
+    void ada.stop()
+  })
+  await run(2_000)
+  t.has([ada.state, await until(queue.get('a'))], ['stopped', { state: 'done' }])
+})
+
+t.test('a job that awaits stop() leaves the other jobs their time', async (t) => {
+  const { worker, add, run, until, queue } = await openWarehouse(t)
+  await add('a')
+  await add('b')
+  const handle = ({ id }, sleep) =>
+    id === 'a' ? sleep(1_000).then(() => ada.stop()) : sleep(4_000)
+  const ada = await worker('ada', handle, { concurrency: 2 })
+  await run(4_800)
+  t.has([ada.state, await until(queue.get('b'))], ['stopped', { state: 'done' }])
+})
+
+t.test('the hooks do not wait for a job that was aborted before the stop', async (t) => {
+  const house = await startJob(t, (_, sleep) => sleep(20_000))
+  await house.until(house.queue.cancel('a'))
+  await house.run(1_000)
+  const order = []
+  noteOrder(house, order)
+  await house.stop()
+  t.same(order, ['hook 0', 'stop 1'])
 })
