@@ -45,7 +45,7 @@ export interface ExchangeRequest {
   readonly mayWait: boolean
   /** Whether the worker lists a job with `attemptsMax: 1` in `held` before it starts it. */
   readonly takesOffers?: boolean | undefined
-  /** Whether the worker stops, so that its end is not the fault of its jobs. */
+  /** Whether a signal stops the worker, so that its end is not the fault of its jobs. */
   readonly isStopping?: boolean | undefined
   /** The sessions that have used the worker's state folder before this one. */
   readonly formerSessions?: readonly string[] | undefined

@@ -64,8 +64,7 @@ export class WorkerMachine {
   readonly #effects = new Queue<WorkerEffect>()
   #sent: Sent | undefined
   #sequence = 0
-  /** A worker that is `stopping` still takes jobs, and one that is `leaving` does not. */
-  #stage: 'working' | 'stopping' | 'leaving' = 'working'
+  #isLeaving = false
   /** Undefined unless the worker pauses. */
   #resumeAt: number | undefined
   /** Empty once a host has got them. */
@@ -146,7 +145,6 @@ export class WorkerMachine {
       room: this.#takesJobs() ? Math.max(0, this.#concurrency - busyCount) : 0,
       mayWait: this.#hosts.size === 1 && hasAllOutcomes && !hasOffer && !this.#isDone(),
       takesOffers: true,
-      ...(this.#stage !== 'working' && { isStopping: true }),
       ...(namesFormer && { formerSessions: this.#formerSessions }),
     }
     this.#sent = { host, request, at: now }
@@ -204,14 +202,9 @@ export class WorkerMachine {
     holding.abortAt = NEVER
   }
 
-  /** The stop of the node has begun. It may wait for other work before it calls leave(). */
-  handleStop(): void {
-    if (this.#stage === 'working') this.#stage = 'stopping'
-  }
-
   /** The worker takes no more jobs. */
   leave(): void {
-    this.#stage = 'leaving'
+    this.#isLeaving = true
     this.#declineOffers()
   }
 
@@ -248,11 +241,11 @@ export class WorkerMachine {
   }
 
   #isDone(): boolean {
-    return this.#stage === 'leaving' && this.runningCount === 0
+    return this.#isLeaving && this.runningCount === 0
   }
 
   #takesJobs(): boolean {
-    return this.#stage !== 'leaving' && this.#resumeAt === undefined
+    return !this.#isLeaving && this.#resumeAt === undefined
   }
 
   #startOffer(holding: Holding): void {

@@ -92,6 +92,11 @@ export class Scope {
     return this.#isClosed
   }
 
+  /** Whether a signal of the operating system, such as SIGINT, has asked the node to stop. */
+  get isSignalled(): boolean {
+    return (this.#run ?? lifecycleOf(this.lyre).latest).isSignalled
+  }
+
   /** Creates the resource. If that throws, the scope closes, so that nothing leaks. */
   setUp<Thing>(create: (scope: Scope) => Thing): Thing {
     try {

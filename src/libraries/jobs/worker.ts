@@ -2,7 +2,7 @@
 // Spec: jobs.md 5.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { type Assignment, readAnswer } from '../../../protocol/jobs/exchange.ts'
+import { type Assignment, type ExchangeRequest, readAnswer } from '../../../protocol/jobs/exchange.ts'
 import { WorkerMachine, type WorkerPast } from '../../../protocol/jobs/worker-machine.ts'
 import type { AsyncStore } from '../../host/host.ts'
 import { listNames, type ResettableTimer, type RunningWork, type Scope, sanitize } from '../kit.ts'
@@ -81,7 +81,6 @@ export class Worker {
     scope.onStop('call', () => {
       const caller = contexts.getStore()
       if (caller?.assignment.isOnce === false) caller.isStopper = true
-      this.#machine.handleStop()
       this.#handleNews()
       return undefined
     })
@@ -152,8 +151,7 @@ export class Worker {
     const { clock } = this.#scope.lyre
     const machine = this.#machine
     const limits = { timeoutMs: TRANSFER_MS, signal: this.#parted.signal }
-    const planned = machine.request(host.uuid, clock.uptime())
-    const request = this.#isDone ? { ...planned, mayWait: false } : planned
+    const request = this.#requestFor(host)
     const asking = host.call('exchange', [request], limits)
     this.#wake = () => {
       this.#wake = undefined
@@ -180,6 +178,13 @@ export class Worker {
       this.#wake = undefined
       return this.#handleSilence(messageOf(error))
     }
+  }
+
+  #requestFor(host: HostLink): ExchangeRequest {
+    const request = this.#machine.request(host.uuid, this.#scope.lyre.clock.uptime())
+    const mayWait = request.mayWait && !this.#isDone
+    // A program also stops after a crash, which may be the fault of a job (jobs.md 5.10).
+    return { ...request, mayWait, ...(this.#scope.isSignalled && { isStopping: true }) }
   }
 
   /** @returns how long to rest. */
@@ -271,9 +276,8 @@ export class Worker {
     if (machine.runningCount === 0) return
     machine.leave()
     for (const host of this.#hosts) {
-      const request = machine.request(host.uuid, this.#scope.lyre.clock.uptime())
       const limits = { timeoutMs: TRANSFER_MS, signal: undefined }
-      host.call('exchange', [request], limits).catch(() => {})
+      host.call('exchange', [this.#requestFor(host)], limits).catch(() => {})
     }
   }
 

@@ -108,16 +108,6 @@ t.test('jobs.md 5.5: a stopping worker starts nothing, and spares unrepeatable j
   t.same(effects(), ['start a', 'start b', 'abort a stop', 'forget a', 'forget b'])
 })
 
-t.test('jobs.md 5.10: a worker says that it stops, even while it still takes jobs', async (t) => {
-  const { machine, ask } = open()
-  t.notOk(ask().isStopping)
-  machine.handleStop()
-  t.has(ask(), { isStopping: true, room: 2 })
-  machine.leave()
-  machine.handleStop()
-  t.has(ask(), { isStopping: true, room: 0 })
-})
-
 t.test('jobs.md 5.6: a clone of the host has no say while the original is present', async (t) => {
   const { machine, effects, ask } = open()
   ask({ assignments: [job('a'), job('b')] })

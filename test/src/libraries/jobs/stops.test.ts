@@ -132,10 +132,20 @@ for (const [when, stopMs, error] of [
 }
 
 for (const [how, end] of Object.entries({
-  'is killed during its stop': (lyre) => void lyre.stop(),
+  'is killed during its stop after a signal': (lyre) => {
+    SIGNAL_STEPS.noteSignal(lyre)
+    void lyre.stop()
+  },
+  'gets a signal during its stop, and is killed': (lyre) => {
+    void lyre.stop()
+    lyre.clock.schedule(50, () => {
+      SIGNAL_STEPS.noteSignal(lyre)
+      void lyre.stop()
+    })
+  },
   'exits at a signal': (lyre) => SIGNAL_STEPS.stopAtExit(lyre),
 })) {
-  t.test(`a worker that ${how} uses up no attempt`, async (t) => {
+  t.test(`jobs.md 5.10: a worker that ${how} uses up no attempt`, async (t) => {
     const house = await openWarehouse(t, { attemptsMax: 2 })
     const { simulation, add, worker, run, result } = house
     await add('a')
@@ -151,6 +161,20 @@ for (const [how, end] of Object.entries({
     t.same(await result('a'), { by: 'carol' })
   })
 }
+
+t.test('jobs.md 5.10: a job fails if each of its crashes makes the program stop', async (t) => {
+  const { simulation, add, worker, run, until, queue } = await openWarehouse(t, { attemptsMax: 2 })
+  await add('a')
+  for (const name of ['ada', 'bob']) {
+    const lyre = await worker(name, (_, sleep) => sleep(600_000))
+    await run(3_000)
+    void lyre.stop()
+    await run(500)
+    simulation.crash(lyre)
+    await run(90_000)
+  }
+  t.has(await until(queue.get('a')), { state: 'failed', error: { code: 'interrupted' } })
+})
 
 t.test('a child process that is killed without a stop uses up an attempt', async (t) => {
   const { result } = await startJob(t, () => Promise.reject(killed))
