@@ -118,6 +118,12 @@ for (const [form, handler, signal = 'SIGTERM'] of [
   ['calls stop() and exits', `process.on('SIGTERM', () => { lyre.stop(); process.exit(0) })`],
   ['exits after the event', `process.on('SIGTERM', () => setTimeout(process.exit, 50, 0))`],
   ['exits at SIGHUP', `process.on('SIGHUP', () => process.exit(0))`, 'SIGHUP'],
+  ['exits after SIGHUP', `process.on('SIGHUP', () => setTimeout(process.exit, 50, 0))`, 'SIGHUP'],
+  [
+    'exits at a SIGTERM that follows a reload',
+    `process.on('SIGHUP', () => process.kill(process.pid)).on('SIGTERM', () => process.exit(0))`,
+    'SIGHUP',
+  ],
 ]) {
   t.test(`hooks and the event stop come once if a handler ${form}`, NEEDS_SIGNALS, async (t) => {
     const { ended } = await runBesidePump(t, `${NOTES}; ${handler}`, { signal })
@@ -142,7 +148,7 @@ for (const [form, listener, errors] of [
 
 for (const [form, handler, signal] of [
   ['a crash after a signal', `() => { throw new Error('bug') }`, 'SIGTERM'],
-  ['an exit after a reload', '() => setImmediate(process.exit, 1)', 'SIGHUP'],
+  ['a crash after a reload', `() => setImmediate(() => { throw new Error('bug') })`, 'SIGHUP'],
 ]) {
   t.test(`${form} emits no event stop`, NEEDS_SIGNALS, async (t) => {
     const body = `lyre.on('stop', () => console.error('stopped')); process.on('${signal}', ${handler})`

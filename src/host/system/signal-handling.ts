@@ -151,6 +151,8 @@ class ProcessSignals {
   #isRepeat = false
   /** The message about a handler of the program that Lyre cuts off, until it is printed. */
   #cutOff: string | undefined
+  /** Undoes #stopNodesAtExit(). */
+  #unlistenExit: (() => void) | undefined
 
   constructor(own: ProgramProcess) {
     this.#own = own
@@ -193,10 +195,11 @@ class ProcessSignals {
 
   /**
    * Many handlers exit the process, and programs switch their outputs off at the event `stop`.
-   * @returns a function that ends this, as a crash does.
+   * @param forMs after this time, or after a crash, an exit has another reason than the signal.
    */
-  #stopNodesAtExit(): () => void {
+  #stopNodesAtExit(forMs?: number): void {
     const own = this.#own
+    this.#unlistenExit?.()
     const handleExit = (): void => {
       // A listener that exits again would skip the goodbye, and the other listeners of `exit`.
       const { exit } = own
@@ -206,10 +209,12 @@ class ProcessSignals {
     }
     const handleError = (error: unknown): unknown => isCausedBySignal(own, error) || unlisten()
     const unlisten = (): void => {
+      clearTimeout(limit)
       own.off('exit', handleExit).off('uncaughtExceptionMonitor', handleError)
     }
+    const limit = forMs === undefined ? undefined : setTimeout(unlisten, forMs).unref()
     own.prependListener('exit', handleExit).on('uncaughtExceptionMonitor', handleError)
-    return unlisten
+    this.#unlistenExit = unlisten
   }
 
   #exit(): void {
@@ -226,8 +231,8 @@ class ProcessSignals {
 
   #handle(signal: Signal): void {
     if (signal === 'SIGHUP' && this.#hasHandler(signal)) {
-      // A program handles SIGHUP to go on, unless its handler exits at once.
-      if (!this.isSignalled) void Promise.resolve().then(this.#stopNodesAtExit())
+      // A program handles SIGHUP to go on, unless its handler exits in the usual time.
+      if (!this.isSignalled) this.#stopNodesAtExit(CLEANUP_MS)
     } else if (!this.isSignalled) this.#begin(signal)
     else if (!this.#isRepeat) this.#exit()
   }

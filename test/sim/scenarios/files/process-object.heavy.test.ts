@@ -98,6 +98,33 @@ t.test('a program that has handled a signal ends once it has nothing left', asyn
   t.same(await outputOf(''), ['starts'])
 })
 
+for (const [what, exitMs, signals, expected] of [
+  ['soon after a handled SIGHUP has', 9_000, ['SIGHUP'], ['hook', 'stop']],
+  ['after two signals has, only once,', 3_000, ['SIGHUP', 'SIGHUP'], ['hook', 'stop']],
+  ['long after a reload does not have', 11_000, ['SIGHUP'], []],
+]) {
+  t.test(`an exit ${what} the hooks and the event stop`, async (t) => {
+    const main = `${START}; const lyre = await startLyre({ searchMs: 0 })
+      lyre.beforeStop(() => console.log('hook'))
+      lyre.on('stop', () => console.log('stop'))
+      process.on('SIGHUP', () => setTimeout(() => process.exit(0), ${exitMs}))`
+    const file = writeProject(t, main)
+    const lines = []
+    await play(
+      ({ program, always }) => {
+        const { copies } = program('ada', file)
+        always('nothing', () => true)
+        for (const [index, signal] of signals.entries())
+          setTimeout(() => copies[0].kill(signal), 1_000 * (index + 1))
+      },
+      [],
+      { watch: { output: ({ text }) => lines.push(text) }, calmMs: 19_000 },
+    )
+    const printed = lines.filter((line) => !line.includes('no peers'))
+    t.same(printed, expected)
+  })
+}
+
 t.test('Lyre says when it ends a process that has its own handler of the signal', async (t) => {
   const printedAfter = async (
     signal,
