@@ -6,7 +6,14 @@ import { Heap, type Heaped } from '../../../protocol/base/heap.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { decodePayload } from '../../../protocol/jobs/payload.ts'
-import { type Lyre, onAbort, pluralize, type ResettableTimer, Scope } from '../kit.ts'
+import {
+  type Lyre,
+  onAbort,
+  pluralize,
+  type ResettableTimer,
+  type RunningWork,
+  Scope,
+} from '../kit.ts'
 import { type CallLimits, directoryOf, TRANSFER_MS } from './directory.ts'
 import { stoppedBefore } from './errors.ts'
 import { atAnyHost, type CallHost, type HostCaller } from './host-caller.ts'
@@ -216,12 +223,13 @@ export class JobSender {
   }
 
   /** Waiting jobs get the moment that a stop gives to calls. */
-  #awaitLine(hurry: AbortSignal): Promise<void> | undefined {
+  #awaitLine(hurry: AbortSignal): RunningWork | undefined {
     if (this.#line.length === 0 || !this.#hasHost()) return undefined
-    return new Promise((resolve) => {
+    const ended = new Promise<void>((resolve) => {
       this.#handleEmpty = resolve
       onAbort(hurry, resolve)
     })
+    return { name: `the host of the queue ${this.#queue}`, ended }
   }
 }
 

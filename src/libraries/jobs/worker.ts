@@ -2,7 +2,11 @@
 // Spec: jobs.md 5.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { type Assignment, type ExchangeRequest, readAnswer } from '../../../protocol/jobs/exchange.ts'
+import {
+  type Assignment,
+  type ExchangeRequest,
+  readAnswer,
+} from '../../../protocol/jobs/exchange.ts'
 import { WorkerMachine, type WorkerPast } from '../../../protocol/jobs/worker-machine.ts'
 import type { AsyncStore } from '../../host/host.ts'
 import { listNames, type ResettableTimer, type RunningWork, type Scope, sanitize } from '../kit.ts'
@@ -87,7 +91,7 @@ export class Worker {
     scope.onStop('jobs', () => this.#awaitAbortable())
     scope.onStop('requests', () => {
       if (this.#hasAbortable) this.#hurry()
-      return this.#leave()
+      return this.#describeWait(this.#leave())
     })
     // Only an exit after a signal skips the steps above.
     scope.onStop('flush', () => this.#isLeaving || this.#leaveAtExit())

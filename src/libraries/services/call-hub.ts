@@ -185,7 +185,8 @@ export class Hub {
         for (const call of this.#finishing.running()) this.runner.hurry(call)
       })
       const peers = this.#channel.peers().map(({ uuid }) => uuid)
-      return this.#finishing.wait(this.#callee.beginStop(peers))
+      const ended = this.#finishing.wait(this.#callee.beginStop(peers))
+      return ended && { name: 'a running call', ended }
     })
     scope.onStop('deliver', (limits, report) => {
       for (const uuid of this.#finishing.takeCallers()) this.#queues.trackResult(uuid)

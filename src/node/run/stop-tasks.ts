@@ -96,7 +96,7 @@ interface Steps {
   /** Loops and the terms of leaders end, and their work finishes. */
   rounds(): RunningWork | undefined
   /** New requests of peers are refused, and running ones finish. `hurry` asks them to give up. */
-  requests(hurry: AbortSignal): Promise<unknown> | undefined
+  requests(hurry: AbortSignal): RunningWork | undefined
   /** The hooks of `lyre.beforeStop()` begin. */
   hooks: Steps['flush']
   /** Libraries send or save what is queued, after the program's own handler of a signal. */

@@ -179,9 +179,9 @@ export class Shutdown {
     }
 
     this.#rounds = [...this.#run.tasksOf('rounds')].flatMap((task) => task() ?? [])
-    const requests = [...this.#run.tasksOf('requests')]
-      .flatMap((task) => task(this.#hurry.signal) ?? [])
-      .map((ended) => ({ name: 'a running call', ended }))
+    const requests = [...this.#run.tasksOf('requests')].flatMap(
+      (task) => task(this.#hurry.signal) ?? [],
+    )
     this.#handlers = [...this.#rounds, ...(awaitsRequests ? requests : [])]
     return { isDone: this.#follow(this.#handlers).isDone }
   }
@@ -243,7 +243,8 @@ export class Shutdown {
       const [lateRound] = this.#running(this.#rounds)
       if (this.#deadlines.allowsTime) {
         if (lateRound !== undefined) this.#warn(describeLate(lateRound))
-        else if (!isDone()) this.#warn(LATE)
+        else if (!isDone())
+          this.#warn(this.#running(this.#hookCalls).includes('hooks') ? LATE_HOOK : LATE)
       }
       if (!isDone()) this.#hookTimeout.abort(reason)
     }
@@ -389,6 +390,8 @@ export class Shutdown {
 const STOPPED = 'the node stopped during this wait'
 const LATE =
   'the node stops before a library has sent all that it has queued: give stop() a longer lingerMs'
+const LATE_HOOK =
+  'the node stops before a hook of beforeStop() has ended: shorten the hook, or give stop() a longer lingerMs. To do that after a signal, call stop() in your own handler'
 
 function describeLate(work: string): string {
   return `the node stops before ${work} has ended: end it when its signal is aborted`

@@ -246,6 +246,15 @@ for (const [what, handle, expected, settings] of [
   })
 }
 
+t.test('a stop names the job that it waits for, before and after the abort', async (t) => {
+  const { ada, run } = await startJob(t, (_, sleep) => sleep(20_000))
+  void ada.stop()
+  for (const ms of [2_000, 6_000]) {
+    await run(ms)
+    t.same(SIGNAL_STEPS.awaitedBy(ada), ['a job of the queue picks'])
+  }
+})
+
 t.test('a job gets the events of its node during a stop', async (t) => {
   const house = await startJob(t, async (_, sleep) => {
     await sleep(2_000)

@@ -62,7 +62,14 @@ t.test('hooks that throw or hang cause warnings, and hold up no other hook', asy
   ada.beforeStop(() => ada.whisper(bob.uuid, 'last words'))
   t.ok((await stop({ lingerMs: 500 })) <= 500)
   t.strictSame(heard, ['last words', 'goodbye'])
-  t.match(warnings, wholeList([/^stop-hook-failed: .*at once$/, /later$/, /longer lingerMs$/]))
+  t.match(
+    warnings,
+    wholeList([
+      /^stop-hook-failed: .*at once$/,
+      /later$/,
+      /before a hook of beforeStop\(\) has ended.*longer lingerMs.*your own handler$/,
+    ]),
+  )
 })
 
 t.test('the signal of stop() ends the wait, and hooks learn that', async (t) => {
