@@ -78,6 +78,7 @@ export {
 } from '../base/work-observer.ts'
 export { LyreError, NetworkError, TimeoutError, UsageError } from '../errors.ts'
 export type {
+  AsyncStore,
   Disk,
   DiskFile,
   DiskFlags,

@@ -8,8 +8,14 @@ import {
   readAnswer,
 } from '../../../protocol/jobs/exchange.ts'
 import { WorkerMachine, type WorkerPast } from '../../../protocol/jobs/worker-machine.ts'
-import type { AsyncStore } from '../../host/host.ts'
-import { listNames, type ResettableTimer, type RunningWork, type Scope, sanitize } from '../kit.ts'
+import {
+  type AsyncStore,
+  listNames,
+  type ResettableTimer,
+  type RunningWork,
+  type Scope,
+  sanitize,
+} from '../kit.ts'
 import { Attempt, type Workplace } from './attempt.ts'
 import { workerServiceOf } from './definition.ts'
 import { directoryOf, type HostLink, TRANSFER_MS } from './directory.ts'
