@@ -193,7 +193,7 @@ export class Worker {
   #requestFor(host: HostLink): ExchangeRequest {
     const request = this.#machine.request(host.uuid, this.#scope.lyre.clock.uptime())
     const mayWait = request.mayWait && !this.#isDone
-    // A program also stops after a crash, which may be the fault of a job (jobs.md 5.10).
+    // A program also stops after a crash, which may be the fault of a job (jobs.md 8).
     return { ...request, mayWait, ...(this.#scope.isSignalled && { isStopping: true }) }
   }
 

@@ -145,7 +145,7 @@ for (const [how, end] of Object.entries({
   },
   'exits at a signal': (lyre) => SIGNAL_STEPS.stopAtExit(lyre),
 })) {
-  t.test(`jobs.md 5.10: a worker that ${how} uses up no attempt`, async (t) => {
+  t.test(`jobs.md 8: a worker that ${how} uses up no attempt`, async (t) => {
     const house = await openWarehouse(t, { attemptsMax: 2 })
     const { simulation, add, worker, run, result } = house
     await add('a')
@@ -162,7 +162,7 @@ for (const [how, end] of Object.entries({
   })
 }
 
-t.test('jobs.md 5.10: a job fails if each of its crashes makes the program stop', async (t) => {
+t.test('jobs.md 8: a job fails if each of its crashes makes the program stop', async (t) => {
   const { simulation, add, worker, run, until, queue } = await openWarehouse(t, { attemptsMax: 2 })
   await add('a')
   for (const name of ['ada', 'bob']) {
