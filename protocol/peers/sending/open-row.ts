@@ -13,7 +13,7 @@ import type { PeerMachineState } from '../peer-machine-state.ts'
 import { roomBeforeWait } from './wait-reason.ts'
 
 /** Larger messages gain nothing from a row, because it copies them once more. */
-const CONTENT_BYTES_MAX = 512
+const CONTENT_BYTES_MAX = 2_048
 /** A row opens after this many messages to one target, with no other input between them. */
 const STREAK_MIN = 4
 

@@ -55,8 +55,11 @@ export function linkReason(
 
 /** How many more bytes may go straight to the wire before any sender could have to wait. */
 export function roomBeforeWait(state: PeerMachineState, peer: PeerRecord): number {
+  const { bytes } = peer.mailbox.inFlight
   const boundBytes = boundOf(peer, state.presentCount) ?? NEVER
-  return Math.min(boundBytes - peer.mailbox.inFlight.bytes, OVERHEAD_BYTES * spareCountOf(peer))
+  // A link that passes this mark lowers the bounds of the others in anyPeerReason().
+  const sharingBytes = bytes > SHARED_WINDOW_BYTES_MIN ? NEVER : SHARED_WINDOW_BYTES_MIN
+  return Math.min(boundBytes - bytes, sharingBytes - bytes, OVERHEAD_BYTES * spareCountOf(peer))
 }
 
 /**

@@ -108,10 +108,6 @@ export class Runner {
   readonly #changed: () => void
   readonly #failures: HandlerFailures
   readonly #order = new ValidationOrder()
-  /**
-   * The running calls. A WeakMap, so that an entry is freed when the callee drops a call whose
-   * handler never returns.
-   */
   #contexts: ContextStore | undefined
 
   /** @param changed called when the callee may have a call to start, or a new timeout. */

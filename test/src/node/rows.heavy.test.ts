@@ -12,7 +12,7 @@ import { TcpSocket } from '../../../sim/world/tcp-connections.ts'
 import { chooseSeeds, playSeeds } from '../../support/seeds.ts'
 
 const GROUPS = ['A', 'B', 'long/'.repeat(50)]
-const SIZES = [0, 1, 20, 100, 255, 256, 500, 513, 5_000]
+const SIZES = [0, 1, 20, 100, 255, 256, 2_048, 2_049, 5_000]
 
 /** What happens in one run, as lines. */
 class Story {

@@ -48,7 +48,7 @@ t.test('a row gives the same messages and counts as single messages', async (t) 
     for (const to of [{ uuid: PEER }, { group: 'G' }]) {
       sendMany(to)
       t.equal(row.encodedBytes > 0, usesRows)
-      send(to, [new Uint8Array(513)])
+      send(to, [new Uint8Array(2_049)])
     }
     sendMany({ group: 'G' }, 300)
     return { counts: harmony.messages(), bytes: harmony.mailbox(1).inFlight.bytes, written }
