@@ -44,7 +44,9 @@ export function linkReason(
   // No bound is below LITTLE_BYTES, so an idle link needs no calculation.
   const boundBytes = bytes > LITTLE_BYTES ? boundOf(peer, linkCount) : undefined
   const isBeyondBound = boundBytes !== undefined && bytes > boundBytes
-  if (!mailbox.congested && !isBeyondBound && spareCountOf(peer) >= 0) return undefined
+  // Libraries have windows of their own.
+  const isFarAhead = sender === undefined && spareCountOf(peer) < 0
+  if (!mailbox.congested && !isBeyondBound && !isFarAhead) return undefined
   if (isNearLimit(peer) || (mailbox.isRefusing && sender === undefined)) return 'queue-limit'
 
   // Half of the queue is a share too, because small limits are reached with few bytes.

@@ -534,6 +534,9 @@ t.test('1,024 messages are too many until a link is measured (links.md 5.2)', as
   }
   t.strictSame(waitsAfter(1_024), [false, false])
   t.strictSame(waitsAfter(1), [true, false], 'a foreign peer confirms before it has read')
+  for (let index = 0; index < 3_000; index++) whisper(machine, 1, 'library')
+  machine.lines()
+  t.notOk(machine.harmony.flow.mustWait(PEER, 'library'), 'a library has a window of its own')
   confirm(machine)
   t.strictSame(waitsAfter(2_000), [false, false])
 })
