@@ -118,7 +118,9 @@ export class PieceWindow {
   readonly #sent = new Queue<Sent>()
   #flightBytes = 0
   #confirmedAt = -NEVER
+  /** The largest shout of this period, and of the one before. Small ones may take turns with it. */
   #shoutBytes = 0
+  #earlierShoutBytes = 0
   /** Undefined until the first answer. */
   #period: Period | undefined
   #wholeMs = PERIOD_MS
@@ -154,7 +156,7 @@ export class PieceWindow {
   /** @param shoutBytes the size of the whole shout. */
   handleSent(number: number, bytes: number, shoutBytes: number): void {
     this.#flightBytes += bytes
-    this.#shoutBytes = shoutBytes
+    this.#shoutBytes = Math.max(this.#shoutBytes, shoutBytes)
     this.#sent.push({ number, bytes, aheadBytes: this.#flightBytes })
   }
 
@@ -180,10 +182,17 @@ export class PieceWindow {
       if (isBase && now >= (splitting?.baseDueAt ?? NEVER))
         splitting?.handleBase(answer.roundTripMs, now)
     } else if (last.number === answer.number) {
-      this.#period ??= new Period(now)
-      if (splitting === undefined) this.#followWhole(this.#period, last, answer, now)
-      else this.#followPieces(splitting, this.#period, last, answer, now)
+      const period = this.#period ?? this.#beginPeriod(now)
+      if (splitting === undefined) this.#followWhole(period, last, answer, now)
+      else this.#followPieces(splitting, period, last, answer, now)
     }
+  }
+
+  #beginPeriod(now: number): Period {
+    if (this.#shoutBytes > 0) this.#earlierShoutBytes = this.#shoutBytes
+    this.#shoutBytes = 0
+    this.#period = new Period(now)
+    return this.#period
   }
 
   /** @returns the last of the shouts and pieces that an answer confirms. */
@@ -200,7 +209,7 @@ export class PieceWindow {
 
   /** The largest window at which pieces are worth their cost. */
   get #windowBytesMax(): number {
-    return this.#shoutBytes / WINDOWS_PER_SHOUT
+    return Math.max(this.#shoutBytes, this.#earlierShoutBytes) / WINDOWS_PER_SHOUT
   }
 
   #followWhole(period: Period, sent: Sent, answer: Answer, now: number): void {
@@ -235,7 +244,7 @@ export class PieceWindow {
     const { overloadedRate: rate } = splitting
     const hasDrifted = rate !== undefined && Math.abs(period.bytes / rate - periodMs) > DRIFT_MS_MAX
     if (hasDrifted || (isOver && period.hasAlwaysFitted)) this.#endPieces(splitting, now)
-    else if (isOver) this.#period = new Period(now)
+    else if (isOver) this.#beginPeriod(now)
   }
 
   #endPieces({ beganAt }: Splitting, now: number): void {

@@ -67,6 +67,25 @@ t.test('shouts are split once whole ones have taken long (links.md 9.3)', async 
   t.strictSame([3_000, 5_000].map(PieceWindow.isLarge), [false, true])
 })
 
+t.test('the largest recent shout decides, and not the last one (links.md 9.3)', async (t) => {
+  const isSplittingAfter = (sizeAt) => {
+    const window = new PieceWindow()
+    for (let number = 1, now = 0; now < 12_000; number++) {
+      const bytes = sizeAt(now, number)
+      window.handleSent(number, bytes, bytes)
+      now += bytes / 500
+      // At first the link is too long for any pieces.
+      const minimumMs = now < 6_000 ? 2_000 : 30
+      const answer = { number, roundTripMs: bytes / 500, minimumMs, isWaiting: true }
+      if (bytes < SHOUT_BYTES) window.handleAnswer(answer, now)
+      if (window.isSplitting) return true
+    }
+    return false
+  }
+  t.ok(isSplittingAfter((_now, number) => (number % 2 === 0 ? 20_000 : SHOUT_BYTES)))
+  t.notOk(isSplittingAfter((now) => (now < 1_000 ? SHOUT_BYTES : 20_000)))
+})
+
 t.test('a fast link and a long one get whole shouts (links.md 9.3)', async (t) => {
   for (const change of [{ rate: 12_500 }, { delayMs: 200 }])
     t.notOk(Object.assign(new Link(), change).run(10_000).window.isSplitting)
