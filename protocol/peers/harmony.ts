@@ -422,7 +422,9 @@ export class Harmony {
     }
   }
 
-  /** Whether the last input was a whisper or shout for the program, which handleNext() can repeat. */
+  /**
+   * Whether the last input was a whisper or shout for the program, which handleNext() can repeat.
+   */
   get expectsNext(): boolean {
     return this.#state.lastSender !== undefined
   }
