@@ -191,7 +191,8 @@ t.test('a random mix gives the same bytes and events with and without rows', asy
 })
 
 t.test('the option wire shows each message of a row, and changes no run', async (t) => {
-  const [without, shown] = [{}, {}]
+  const without = {}
+  const shown = {}
   // The recipients of a row get it one after the other, so only each connection keeps its order.
   const wireOf = (lists) => (event) => {
     const key = `${event.node} ${event.connection}`

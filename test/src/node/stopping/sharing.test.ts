@@ -112,6 +112,8 @@ async function awaitsDisplay(t, { want, read, hasBell = true }) {
   const { simulation, nodes } = await startNodes(t, { want: [] }, { want }, ...bell)
   const [sensor, display, ...others] = nodes
   read?.(display)
+  // As in any stop, the sensor names a peer that has not confirmed.
+  sensor.on('warning', () => {})
   await simulation.run(5_000)
 
   const beganAt = simulation.now
