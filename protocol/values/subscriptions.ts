@@ -63,7 +63,7 @@ export function groupOfSubscription(subscription: string): string {
 }
 
 /** A node that gets all values joins this group once it is known to read them (values.md 4.8). */
-export const READER_GROUP = GROUP_START + EVERY_KEY
+export const READER_GROUP = /* @__PURE__ */ groupOfSubscription(EVERY_KEY)
 
 /** The subscription of a group, or undefined if it is another group. */
 export function subscriptionOfGroup(group: string): string | undefined {

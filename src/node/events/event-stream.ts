@@ -67,14 +67,14 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   /** Queues an event, or counts it as missed if the queue is full. */
   push(event: LyreEvent): void {
     // While the reader waits, the queue is empty: it gets the event directly.
-    if (this.#waiting.length > 0) {
-      this.#waiting.shift()?.({ done: false, value: event })
+    const resolve = this.#waiting.shift()
+    if (resolve !== undefined) {
+      resolve({ done: false, value: event })
       return
     }
 
     const { backlog } = this
-    const isMessage = event.type === 'whisper' || event.type === 'shout'
-    const sender = isMessage ? event.peer.uuid : undefined
+    const sender = 'content' in event ? event.peer.uuid : undefined
     if (sender !== undefined && backlog?.isExcused(sender, this.#excused.bytes)) {
       this.#excused.weigh(event, 1)
       this.#queue(event, this.#excused)
@@ -93,25 +93,11 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   }
 
   next(): Promise<IteratorResult<LyreEvent | OverrunEvent>> {
-    const next = this.length > 0 ? this.#take() : this.#await()
-    this.askCount++
-    this.onAsk?.()
-    return next
-  }
-
-  /** No earlier call of next() waits while an event does. */
-  #take(): Promise<IteratorResult<LyreEvent | OverrunEvent>> {
-    const value = this.#shift() as LyreEvent | OverrunEvent
-    const next = Promise.resolve({ done: false as const, value })
-    // This comes last, because it can cause further events.
-    this.backlog?.handleTaken(this.length, this.#bytes)
-    return next
-  }
-
-  #await(): Promise<IteratorResult<LyreEvent | OverrunEvent>> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve)
       this.#settle()
+      this.askCount++
+      this.onAsk?.()
     })
   }
 
@@ -131,12 +117,15 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
 
   #settle(): void {
     while (this.#waiting.length > 0) {
+      const isQueued = this.length > 0
       const event = this.#shift()
       if (event === undefined && !this.#done) return
       const resolve = this.#waiting.shift()
       resolve?.(
         event === undefined ? { done: true, value: undefined } : { done: false, value: event },
       )
+      // This comes last, because it can cause further events.
+      if (isQueued) this.backlog?.handleTaken(this.length, this.#bytes)
     }
   }
 
