@@ -232,7 +232,11 @@ export class Reader {
   }
 
   u32(): number {
-    return this.u16() * 0x10000 + this.u16()
+    const start = this.#take(4)
+    const bytes = this.#bytes
+    const high = ((bytes[start] as number) << 8) | (bytes[start + 1] as number)
+    const low = ((bytes[start + 2] as number) << 8) | (bytes[start + 3] as number)
+    return high * 0x10000 + low
   }
 
   /** @throws WireError also above 2^53 - 1, because no valid count is that large. */
@@ -324,7 +328,13 @@ export class Writer {
   }
 
   u32(value: number): this {
-    return this.u16(value >>> 16).u16(value & 0xffff)
+    const start = this.#grow(4)
+    const bytes = this.#bytes
+    bytes[start] = value >>> 24
+    bytes[start + 1] = value >>> 16
+    bytes[start + 2] = value >>> 8
+    bytes[start + 3] = value
+    return this
   }
 
   /** A whole number from 0 to 2^53 - 1. */

@@ -220,7 +220,8 @@ export class PeerRecord {
 
   /** Whether this node can send now. */
   get isUp(): boolean {
-    return this.outboundId !== undefined
+    const { state } = this.outbound
+    return state === 'own' || state === 'shared'
   }
 
   /** Whether a ZMTP PING can be sent now, and will be answered. */
