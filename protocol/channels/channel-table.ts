@@ -36,10 +36,10 @@ interface PeerChannels {
    */
   readonly ours: Set<string>
   /**
-   * Channels that the peer opened to us. Its whispers with their marks are not delivered to the
-   * application.
+   * Channels that the peer opened to us, with their revisions. Its whispers with their marks are
+   * not delivered to the application.
    */
-  readonly theirs: Set<string>
+  readonly theirs: Map<string, number>
 }
 
 const NOTHING: Frames = []
@@ -53,7 +53,8 @@ const CHANNELS_MAX = 1_024
 export class ChannelBook {
   readonly #uuid: Uuid
   readonly #handlers: ChannelBookHandlers
-  readonly #open = new Set<string>()
+  /** The open channels, with their revisions. */
+  readonly #open = new Map<string, number>()
   readonly #byPeer = new Map<Uuid, PeerChannels>()
 
   constructor(uuid: Uuid, handlers: ChannelBookHandlers) {
@@ -64,9 +65,10 @@ export class ChannelBook {
   /**
    * This node has joined the group of a channel.
    * @param members the peers in that group.
+   * @param revision of the channel's protocol, which this node reads (channels.md 2.8).
    */
-  open(name: string, members: Iterable<Uuid>): void {
-    this.#open.add(name)
+  open(name: string, members: Iterable<Uuid>, revision = 0): void {
+    this.#open.set(name, revision)
     for (const uuid of members) this.#greet(uuid, name)
     // Emit `enter` for the peers that already have this channel open to us.
     for (const uuid of this.members(name)) this.#emit('enter', name, uuid)
@@ -89,6 +91,11 @@ export class ChannelBook {
 
   isMember(name: string, uuid: Uuid): boolean {
     return this.#open.has(name) && this.#byPeer.get(uuid)?.theirs.has(name) === true
+  }
+
+  /** The revision of a channel's protocol that a peer reads. */
+  revisionOf(name: string, uuid: Uuid): number {
+    return this.#byPeer.get(uuid)?.theirs.get(name) ?? 0
   }
 
   /**
@@ -133,7 +140,8 @@ export class ChannelBook {
     const channels = this.#byPeer.get(uuid)
     if (channels === undefined) return
     this.#byPeer.delete(uuid)
-    for (const name of channels.theirs) if (this.#open.has(name)) this.#emit('exit', name, uuid)
+    for (const name of channels.theirs.keys())
+      if (this.#open.has(name)) this.#emit('exit', name, uuid)
   }
 
   /**
@@ -149,7 +157,7 @@ export class ChannelBook {
     if (mark.type === 'open') {
       if (mark.uuid !== this.#uuid) return content
       if (theirs !== undefined && theirs.size >= CHANNELS_MAX) return undefined
-      this.#channelsOf(uuid).theirs.add(name)
+      this.#channelsOf(uuid).theirs.set(name, mark.revision ?? 0)
       if (!this.#open.has(name)) return undefined
       // Answer with our own `open`, which the peer has not been sent yet if it is not in the group
       // (channels.md 2.7).
@@ -178,7 +186,7 @@ export class ChannelBook {
     const { ours } = this.#channelsOf(uuid)
     if (ours.has(name)) return
     ours.add(name)
-    this.#sendMark(uuid, encodeOpening(name, uuid))
+    this.#sendMark(uuid, encodeOpening(name, uuid, this.#open.get(name)))
   }
 
   /** A peer closed a channel. Our direction stays open, so that the peer can come back. */
@@ -190,7 +198,7 @@ export class ChannelBook {
   #channelsOf(uuid: Uuid): PeerChannels {
     let channels = this.#byPeer.get(uuid)
     if (channels === undefined) {
-      channels = { ours: new Set(), theirs: new Set() }
+      channels = { ours: new Set(), theirs: new Map() }
       this.#byPeer.set(uuid, channels)
     }
     return channels

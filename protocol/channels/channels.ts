@@ -20,6 +20,7 @@ const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
 /** The channel that a collector of logs opens. */
 export const LOG_CHANNEL = 'lyre/log'
 const LOG_MARK = utf8(PREFIX + LOG_CHANNEL)
+const CALLS_MARK = /* @__PURE__ */ utf8(`${PREFIX}lyre/calls`)
 
 /**
  * The group to which member-list requests and replies are sent (members.md). No node can join it:
@@ -51,7 +52,13 @@ export const FORWARDED_GROUP = '~lyre/lyre/forwarded'
  * What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself.
  */
 export type ChannelMark =
-  | { readonly type: 'open'; readonly name: string; readonly uuid: string }
+  | {
+      readonly type: 'open'
+      readonly name: string
+      readonly uuid: string
+      /** The revision of the channel's protocol that the sender reads. Default: 0. */
+      readonly revision?: number
+    }
   | { readonly type: 'close' | 'message'; readonly name: string }
   | { readonly type: 'plain' }
 
@@ -91,6 +98,11 @@ export function isOfLog(first: Uint8Array | undefined): boolean {
   return first?.[0] === TILDE && isSame(first, LOG_MARK)
 }
 
+/** Whether the first frame of a whisper says that it belongs to the channel of calls. */
+export function isOfCalls(first: Uint8Array | undefined): boolean {
+  return first !== undefined && isSame(first, CALLS_MARK)
+}
+
 /**
  * Caches the mark of the last message. Most messages repeat it, and decoding it would be the
  * slowest part of handling them.
@@ -121,11 +133,13 @@ function isSame(one: Uint8Array, other: Uint8Array): boolean {
 function readMark(content: Frames): ChannelMark | undefined {
   const first = content[0] as Uint8Array
   if (first.length > MARK_BYTES_MAX || !hasChannelPrefix(content)) return undefined
-  const [name = '', sign] = fromUtf8(first).slice(PREFIX.length).split('\n')
+  const [name = '', sign, revision] = fromUtf8(first).slice(PREFIX.length).split('\n')
   if (sign === undefined) return name === '' ? { type: 'plain' } : { type: 'message', name }
   if (name === '' || content.length > 1) return undefined
   if (sign === '-') return { type: 'close', name }
-  return sign.startsWith('+') ? { type: 'open', name, uuid: sign.slice(1) } : undefined
+  if (!sign.startsWith('+')) return undefined
+  const open = { type: 'open', name, uuid: sign.slice(1) } as const
+  return revision === undefined ? open : { ...open, revision: Number(revision) }
 }
 
 /** Encodes the first frame of a whisper. */
@@ -133,7 +147,8 @@ export function encodeMark(mark: ChannelMark): Uint8Array {
   if (mark.type === 'plain') return utf8(PREFIX)
   const { type, name } = mark
   const sign = type === 'open' ? `\n+${mark.uuid}` : type === 'close' ? '\n-' : ''
-  return utf8(PREFIX + name + sign)
+  const revision = type === 'open' && mark.revision ? `\n${mark.revision}` : ''
+  return utf8(PREFIX + name + sign + revision)
 }
 
 /** Whether a channel can have this name: 1 to 200 bytes without control characters. */
@@ -147,6 +162,6 @@ export function isChannelName(name: unknown): name is string {
  * Encodes the mark that opens a channel to a peer. It contains the receiver's uuid, so that other
  * content is not mistaken for it.
  */
-export function encodeOpening(name: string, receiver: Uuid): Uint8Array {
-  return encodeMark({ type: 'open', name, uuid: receiver })
+export function encodeOpening(name: string, receiver: Uuid, revision = 0): Uint8Array {
+  return encodeMark({ type: 'open', name, uuid: receiver, revision })
 }

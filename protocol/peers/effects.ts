@@ -110,6 +110,13 @@ export interface SeedOutcome {
   readonly reason: string
 }
 
+/** Messages of the channel of calls that have never reached a socket (harmony.md 5.21). */
+export interface UnsentCalls {
+  readonly uuid: Uuid
+  /** Each without its mark. */
+  readonly contents: readonly Frames[]
+}
+
 /** Something that the node did internally, for the option `trace`. */
 export interface Trace {
   readonly type: string
@@ -160,6 +167,8 @@ export type Effect =
   | { readonly type: 'check-waits' }
   /** A reader of the program is stuck, or none is any more (links.md 8.1). */
   | { readonly type: 'stuck'; readonly isStuck: boolean }
+  /** The exit of that peer is the next effect. */
+  | ({ readonly type: 'unsent-calls' } & UnsentCalls)
   | PeerEvent
   | ({ readonly type: 'seed' } & SeedOutcome)
   | { readonly type: 'trace'; readonly trace: Trace }

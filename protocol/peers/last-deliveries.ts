@@ -8,7 +8,7 @@ import { NEVER } from '../base/time.ts'
 import { EXIT_GROUP, STOPPING_GROUP } from '../channels/channels.ts'
 import { BRIDGED_HEADER, BROWSER_HEADER, isVisitor } from '../zre/zre.ts'
 import type { ConnectionId } from './peer/connection-states.ts'
-import type { PeerRecord } from './peer/peer-record.ts'
+import type { Peer, PeerRecord } from './peer/peer-record.ts'
 import type { TrackedKind } from './peer/tracked-sends.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
 import { sendAllLatest } from './sending/keep-latest.ts'
@@ -96,10 +96,10 @@ export class LastDeliveries {
 
   /**
    * Asks all peers whether they still know this node (harmony.md 4.18).
-   * @returns a function that gives the names of those that have neither answered, nor entered
+   * @returns a function that gives those that have neither answered, nor entered
    *   again, nor ended.
    */
-  checkSessions(): () => string[] {
+  checkSessions(): () => Pick<Peer, 'uuid' | 'name'>[] {
     const state = this.#state
     const checks = [...state.peers.values()]
       .filter(({ present }) => present)
@@ -115,7 +115,7 @@ export class LastDeliveries {
       const isSame = record === peer && peer.epoch === epoch
       return isSame && (!peer.isUp || peer.mailbox.answerCount < pingCount)
     }
-    return () => checks.filter(isOpen).map(({ name }) => name)
+    return () => checks.filter(isOpen).map(({ peer, name }) => ({ uuid: peer.uuid, name }))
   }
 
   // Before stop().

@@ -42,6 +42,8 @@ export interface CallRequest {
   readonly method: string
   /** Only this peer. Default: any that serves it. */
   readonly uuid?: Uuid | undefined
+  /** Whether each server gets such a call. It then needs none that has exited. Default: false. */
+  readonly isForAll?: boolean | undefined
   /** Only peers with this uuid, name or stable id. Default: any. */
   readonly name?: string | undefined
   readonly isIdempotent: boolean
@@ -144,7 +146,7 @@ export class OutgoingCall {
   /** These peers. They may have run it. */
   formerPlaces = NONE
   /** The method must not start after this time. */
-  readonly startBy: number
+  startBy: number
   timeoutAt: number
   findUntil: number
   firstSentAt = Number.POSITIVE_INFINITY
@@ -333,6 +335,31 @@ export class Caller {
     if (server === undefined) return
     server.isQuiet = true
     this.#leaveQuietPeers(now)
+  }
+
+  /**
+   * These calls have never reached the socket of a peer, so they wait for a server again
+   * (calls.md 2.10). Call handleExit() next.
+   */
+  handleUnsent(uuid: Uuid, ids: readonly number[]): void {
+    for (const id of ids) {
+      const call = this.#calls.get(id)
+      if (!call?.places.includes(uuid) || call.request.isForAll) continue
+      call.places = call.places.filter((place) => place !== uuid)
+      if (call.places.length > 0) continue
+      call.timeoutAt = call.startBy
+      this.#wait(call)
+    }
+  }
+
+  /** The machine has slept, and `now` has stood still. No call may start late because of that. */
+  handleSleep(ms: number): void {
+    for (const call of this.#calls.values()) {
+      call.startBy -= ms
+      if (call.places.length > 0) continue
+      call.timeoutAt = call.startBy
+      this.#dueAt = Math.min(this.#dueAt, call.timeoutAt)
+    }
   }
 
   /** A peer has exited. */

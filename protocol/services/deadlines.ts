@@ -2,12 +2,11 @@
 // outage, TCP delivers the call first, and the rest a round trip later. Spec: calls.md 7.
 
 import type { Uuid } from '../base/bytes.ts'
+import { DRIFT, PeerClock } from '../base/peer-clock.ts'
 import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
 import type { Deadline } from './calls.ts'
 
-/** The clock of a caller may run faster than that of a callee, by less than this fraction. */
-const DRIFT = 0.001
 /**
  * A deadline that is early makes the callee probe a call that is in time, and a slow link has no
  * time for that round trip. So a shared deadline may be early by only this fraction of its timeout.
@@ -22,14 +21,12 @@ const WAIT_SHARE_MIN = 0.1
 
 /** What a caller knows about the clock of one callee, and the deadline that it has sent there. */
 export class CalleeClock {
-  readonly #calleeAt: number
-  readonly #heardAt: number
+  readonly #clock: PeerClock
   #refreshedAt: number
   #sent: Deadline | undefined
 
   constructor(calleeAt: number, now: number) {
-    this.#calleeAt = calleeAt
-    this.#heardAt = now
+    this.#clock = new PeerClock(calleeAt, now)
     this.#refreshedAt = now
   }
 
@@ -44,7 +41,7 @@ export class CalleeClock {
 
   /** Converts an instant to the callee's clock. The result may be early, but is never late. */
   convert(at: number): number {
-    return toWire(this.#calleeAt + (1 - DRIFT) * (at - this.#heardAt))
+    return toWire(this.#clock.convert(at))
   }
 
   /** The deadline to send before a call, unless the last one also suits this call. */

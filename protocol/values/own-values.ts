@@ -6,6 +6,7 @@ import { isWanted, NO_KEY } from './subscriptions.ts'
 import {
   encodeScope,
   encodeValues,
+  VALUE_KEY_BYTES_MAX,
   VALUES_BYTES_MAX,
   VALUES_MAX,
   VALUES_OVERHEAD_BYTES,
@@ -24,14 +25,29 @@ export interface OwnValueRecord {
   readonly at: number
 }
 
+/** A deletion of this node, which replaces the kept value of an earlier run (values.md 2.5). */
+export interface OwnDeletion extends Omit<OwnValueRecord, 'data'> {
+  readonly data: undefined
+  /** False if this node has had a value without `keepMs` for the key, and knows of no other. */
+  readonly mayBeKept: boolean
+}
+
+/** The last thing that this node has said about a key. */
+export type OwnEntry = OwnValueRecord | OwnDeletion
+
 /** A peer that gets our values. */
 interface Reader {
   /** Whether it has been sent nothing yet. */
   isNew: boolean
-  /** The keys of our values that the peer currently has. */
+  /** The keys of our values and deletions that the peer currently has. */
   readonly held: Set<string>
   /** The keys whose changes still have to be sent to it. */
   readonly changed: Set<string>
+}
+
+interface TakeOptions {
+  readonly withScopes?: boolean
+  readonly isTimed?: boolean
 }
 
 /** Ages are sent with 32 bits. */
@@ -43,6 +59,8 @@ export class OwnValues {
   readonly #subscriptionsOf: (uuid: Uuid) => ReadonlySet<string> | undefined
   readonly #bytesMax: number
   readonly #values = new Map<string, OwnValueRecord>()
+  /** The oldest one comes first. */
+  readonly #deletions = new Map<string, OwnDeletion>()
   readonly #readers = new Map<Uuid, Reader>()
   #bytes = 0
 
@@ -75,7 +93,7 @@ export class OwnValues {
     value: Omit<OwnValueRecord, 'key'> | undefined,
   ): { readonly limit: 'count' | 'bytes'; readonly max: number } | undefined {
     const former = this.#values.get(key)
-    const bytes = this.#bytes - sizeOf(key, former) + sizeOf(key, value)
+    const bytes = this.#bytes + growthOf(key, former?.data, value?.data)
     if (value !== undefined) {
       if (former === undefined && this.#values.size >= VALUES_MAX) {
         return { limit: 'count', max: VALUES_MAX }
@@ -83,29 +101,73 @@ export class OwnValues {
       if (bytes > this.#bytesMax) return { limit: 'bytes', max: this.#bytesMax }
     }
     this.#bytes = bytes
+    this.#deletions.delete(key)
     if (value === undefined) this.#values.delete(key)
     else this.#values.set(key, { key, ...value })
     for (const [uuid, reader] of this.#readers) this.#markChanged(uuid, reader, key)
     return undefined
   }
 
+  /**
+   * Like set() without a value, but peers also learn of the deletion if they have not had the value
+   * from this node.
+   */
+  delete(key: string, terms: Pick<OwnDeletion, 'group' | 'keepMs' | 'at'>): void {
+    const former = this.#values.get(key) ?? this.#deletions.get(key)
+    // A program may repeat a deletion in each round of a loop.
+    const isRepeated = former !== undefined && former.data === undefined
+    if (isRepeated && (former.group === undefined || former.group === terms.group)) return
+
+    const keepMs = Math.max(terms.keepMs, former?.keepMs ?? 0)
+    const mayBeKept = keepMs > 0 || former?.data === undefined
+    const group = isRepeated ? terms.group : (terms.group ?? former?.group)
+    this.set(key, undefined)
+    this.#deletions.set(key, { key, data: undefined, group, keepMs, at: terms.at, mayBeKept })
+    for (const [uuid, reader] of this.#readers) this.#markChanged(uuid, reader, key)
+    if (this.#deletions.size > VALUES_MAX) this.#forgetOldestDeletion()
+  }
+
+  #forgetOldestDeletion(): void {
+    const key = this.#deletions.keys().next().value as string
+    this.#deletions.delete(key)
+    for (const { held, changed } of this.#readers.values()) {
+      // Such a peer still has the value.
+      if (held.has(key) && changed.has(key)) continue
+      held.delete(key)
+      changed.delete(key)
+    }
+  }
+
   list(): OwnValueRecord[] {
     return [...this.#values.values()]
   }
 
-  /** The peers with unsent changes. */
-  get pending(): Uuid[] {
-    return [...this.#readers.keys()].filter((uuid) => this.isPending(uuid))
+  /** The values and the deletions. */
+  entries(): OwnEntry[] {
+    return [...this.#values.values(), ...this.#deletions.values()]
   }
 
-  /** Whether the next take() for a peer has a key that `counts`. */
-  hasPending(uuid: Uuid, counts: (key: string, keepMs: number) => boolean): boolean {
+  /** The peers with unsent changes. */
+  get pending(): Uuid[] {
+    const pending: Uuid[] = []
+    for (const uuid of this.#readers.keys()) if (this.isPending(uuid)) pending.push(uuid)
+    return pending
+  }
+
+  /** The values and deletions that the next take() for a peer has. */
+  pendingFor(uuid: Uuid): OwnEntry[] {
     const reader = this.#readers.get(uuid)
-    for (const key of reader?.isNew ? this.#values.keys() : (reader?.changed ?? [])) {
-      const value = this.#visible(uuid, key)
-      if (value !== undefined && counts(key, value.keepMs)) return true
+    const pending: OwnEntry[] = []
+    for (const key of reader?.isNew ? this.#keys() : (reader?.changed ?? [])) {
+      const entry = this.#visible(uuid, key)
+      if (entry !== undefined) pending.push(entry)
     }
-    return false
+    return pending
+  }
+
+  /** The keys of the values and deletions that a peer has been sent. */
+  keysAt(uuid: Uuid): string[] {
+    return [...(this.#readers.get(uuid)?.held ?? [])]
   }
 
   /** Whether a present peer has been sent a value of this key. */
@@ -146,8 +208,8 @@ export class OwnValues {
   handleGroup(uuid: Uuid, group: string): void {
     const reader = this.#readers.get(uuid)
     if (reader === undefined) return
-    for (const value of this.#values.values()) {
-      if (value.group === group) this.#markChanged(uuid, reader, value.key)
+    for (const entry of this.entries()) {
+      if (entry.group === group) this.#markChanged(uuid, reader, entry.key)
     }
   }
 
@@ -155,26 +217,26 @@ export class OwnValues {
   handleSubscriptions(uuid: Uuid): void {
     const reader = this.#readers.get(uuid)
     if (reader === undefined) return
-    for (const key of this.#values.keys())
-      if (!reader.held.has(key)) this.#markChanged(uuid, reader, key)
+    for (const key of this.#keys()) if (!reader.held.has(key)) this.#markChanged(uuid, reader, key)
   }
 
   /**
-   * The messages that bring a peer up to date. Send them at once and in this order: deletions go
-   * first, so that the peer never holds more values than we have.
+   * The messages that bring a peer up to date. Send them at once and in this order: among changes,
+   * deletions go first, so that the peer never holds more values than we have.
    * @param options `withScopes`: whether to include the messages that name the groups of values
-   *   (values.md 5). PeerValues reads those, and decodeValues() does not.
+   *   (values.md 5). PeerValues reads those, and decodeValues() does not. `isTimed`: whether the peer
+   *   reads messages with a time (values.md 7).
    */
   take(
     uuid: Uuid,
     now: number,
-    { withScopes = false }: { readonly withScopes?: boolean } = {},
+    { withScopes = false, isTimed = false }: TakeOptions = {},
   ): Uint8Array[] {
     const reader = this.#readers.get(uuid)
     if (reader === undefined || !this.isPending(uuid)) return []
 
     const { isNew, held, changed } = reader
-    const keys = isNew ? [...this.#values.keys()] : [...changed]
+    const keys = isNew ? this.#keys() : [...changed]
     reader.isNew = false
     changed.clear()
 
@@ -182,21 +244,45 @@ export class OwnValues {
     const present: ValueEntry[] = []
     const scopes = new Map<string, number[]>()
     for (const key of keys) {
-      const value = this.#visible(uuid, key)
-      if (value !== undefined) {
-        held.add(key)
-        const { group } = value
-        if (withScopes && group !== undefined)
-          scopes.set(group, [...(scopes.get(group) ?? []), present.length])
-        const ageMs = Math.min(AGE_MAX_MS, Math.max(0, Math.round(now - value.at)))
-        present.push({ key, data: value.data, ageMs, keepMs: value.keepMs })
-      } else if (held.delete(key)) gone.push({ key, data: undefined, ageMs: 0, keepMs: 0 })
+      const entry = this.#visible(uuid, key)
+      if (entry === undefined) {
+        // The peer only loses sight of this value, so the greatest age spares those of namesakes.
+        if (held.delete(key)) gone.push({ key, data: undefined, ageMs: AGE_MAX_MS, keepMs: 0 })
+        continue
+      }
+
+      held.add(key)
+      const { data, group, keepMs } = entry
+      if (withScopes && group !== undefined && data !== undefined)
+        scopes.set(group, [...(scopes.get(group) ?? []), present.length])
+      const ageMs = Math.min(AGE_MAX_MS, Math.max(0, Math.round(now - entry.at)))
+      const list = data === undefined ? gone : present
+      list.push({ key, data, ageMs, keepMs })
     }
 
-    const messages = gone.length > 0 ? [encodeValues({ isAll: false, entries: gone })] : []
+    const sentAt = isTimed ? now : undefined
+    const messages: Uint8Array[] = []
     for (const [group, indexes] of scopes) messages.push(encodeScope({ group, indexes }))
-    if (isNew || present.length > 0) messages.push(encodeValues({ isAll: isNew, entries: present }))
-    return messages
+    if (isNew || present.length > 0)
+      messages.push(encodeValues({ isAll: isNew, entries: present, sentAt }))
+    if (gone.length === 0) return messages
+
+    const deletions = this.#split(gone).map((entries) =>
+      encodeValues({ isAll: false, entries, sentAt }),
+    )
+    return isNew ? [...messages, ...deletions] : [...deletions, ...messages]
+  }
+
+  /** Divides deletions into the entries of messages, because they do not count toward 2.4. */
+  #split(gone: readonly ValueEntry[]): ValueEntry[][] {
+    const countMax = Math.max(1, Math.floor(this.#bytesMax / (1 + VALUE_KEY_BYTES_MAX)))
+    return Array.from({ length: Math.ceil(gone.length / countMax) }, (_, index) =>
+      gone.slice(index * countMax, (index + 1) * countMax),
+    )
+  }
+
+  #keys(): string[] {
+    return [...this.#values.keys(), ...this.#deletions.keys()]
   }
 
   #markChanged(uuid: Uuid, { isNew, held, changed }: Reader, key: string): void {
@@ -205,16 +291,24 @@ export class OwnValues {
     else changed.delete(key)
   }
 
-  /** The value of a key, if this peer wants it and may know it. */
-  #visible(uuid: Uuid, key: string): OwnValueRecord | undefined {
+  /** The value or deletion of a key, if this peer wants it and may know it. */
+  #visible(uuid: Uuid, key: string): OwnEntry | undefined {
     const subscriptions = this.#subscriptionsOf(uuid)
     if (subscriptions !== undefined && !isWanted(subscriptions, key)) return undefined
-    const value = this.#values.get(key)
-    if (value?.group === undefined || this.#isIn(uuid, value.group)) return value
+    const entry = this.#values.get(key) ?? this.#deletions.get(key)
+    if (entry?.group === undefined || this.#isIn(uuid, entry.group)) return entry
     return undefined
   }
 }
 
-function sizeOf(key: string, value: { readonly data: Uint8Array } | undefined): number {
-  return value === undefined ? 0 : utf8(key).length + value.data.length
+/** By how many bytes the keys and data grow if the data of a key changes. */
+function growthOf(key: string, before?: Uint8Array, after?: Uint8Array): number {
+  if (before !== undefined && after !== undefined) return after.length - before.length
+  const keyBytes = utf8(key).length
+  return (after ? keyBytes + after.length : 0) - (before ? keyBytes + before.length : 0)
+}
+
+/** Whether an entry has to outlive its node: a value with `keepMs`, or the deletion of one. */
+export function outlivesNode(entry: OwnEntry): boolean {
+  return entry.data === undefined ? entry.mayBeKept : entry.keepMs > 0
 }

@@ -7,7 +7,15 @@ import { parseEndpoint } from '../base/endpoints.ts'
 import { matches } from '../base/glob-patterns.ts'
 import type { Peer } from '../peers/peer/peer-record.ts'
 import { type Frames, ID_HEADER } from '../zre/zre.ts'
-import { decodeScope, decodeValue, decodeValues, VALUES_BYTES_MAX, VALUES_MAX } from './values.ts'
+import { Delays } from './delays.ts'
+import {
+  decodeClock,
+  decodeScope,
+  decodeValue,
+  decodeValues,
+  VALUES_BYTES_MAX,
+  VALUES_MAX,
+} from './values.ts'
 
 /** A value that changed. `value` is undefined if it is gone, `previous` if it is new. */
 export interface ValueChange {
@@ -40,6 +48,8 @@ export interface PeerValue<Value = unknown> {
 
 interface StoredValue {
   readonly data: Uint8Array
+  /** The size of its key and data. */
+  readonly bytes: number
   /** When the owner set it, by our clock. */
   readonly at: number
   readonly group: string | undefined
@@ -49,6 +59,8 @@ interface StoredValue {
    * later rule may allow it.
    */
   isRefused: boolean
+  /** Whether a namesake has deleted its key since, so that it is not kept (values.md 3.7). */
+  isDeleted: boolean
 }
 
 interface Owner {
@@ -81,6 +93,7 @@ export class PeerValues {
    * For each peer, the groups of the entries in its next message, by entry index (values.md 5.2).
    */
   readonly #scopes = new Map<Uuid, Map<number, string>>()
+  readonly #delays = new Delays()
   #oldBytes = 0
   /** How many values were ignored because their owner exceeds the limits. */
   refusedCount = 0
@@ -99,6 +112,12 @@ export class PeerValues {
    * @throws WireError if it is wrong; then no value has changed (values.md 3.1).
    */
   handleMessage(peer: Peer, content: Frames, now: number): ValueChange[] {
+    const clock = decodeClock(content)
+    if (clock !== undefined) {
+      this.#delays.handleClock(peer.uuid, clock, now)
+      return []
+    }
+
     const scope = decodeScope(content)
     const groups = this.#scopes.get(peer.uuid)
     if (scope !== undefined) {
@@ -109,16 +128,20 @@ export class PeerValues {
     }
 
     this.#scopes.delete(peer.uuid)
-    const { isAll, entries } = decodeValues(content)
-    const arrived = entries.map(({ key, data: view, ageMs, keepMs }, index) => {
+    const { isAll, entries, sentAt } = decodeValues(content)
+    const delayMs = sentAt === undefined ? 0 : this.#delays.measure(peer.uuid, sentAt, now)
+    const arrived = entries.map(({ key, data: view, ageMs: sentAgeMs, keepMs }, index) => {
+      const ageMs = sentAgeMs + delayMs
       // Copy, because the view would keep the whole receive buffer in memory.
       const data = view && new Uint8Array(view)
       const stored = data && {
         data,
+        bytes: utf8(key).length + data.length,
         at: now - ageMs,
         group: groups?.get(index),
         keepMs,
         isRefused: !this.#allows(peer, key),
+        isDeleted: false,
       }
       return { key, stored, value: data && decodeValue(data), ageMs }
     })
@@ -136,6 +159,7 @@ export class PeerValues {
         changes.push(...this.#replaceKept(peer, key, now))
         changes.push({ peer, key, value, previous: removal?.previous, ageMs, ...termsOf(stored) })
       } else if (removal !== undefined) changes.push(removal)
+      if (stored === undefined) changes.push(...this.#deleteKept(peer, key, now - ageMs, now))
     }
     return changes
   }
@@ -143,6 +167,7 @@ export class PeerValues {
   /** A peer is out of the channel. Its values are gone, except those with `keepMs`. */
   handleExit({ uuid }: Peer, now: number): ValueChange[] {
     this.#scopes.delete(uuid)
+    this.#delays.handleExit(uuid)
     const owner = this.#owners.get(uuid)
     if (owner === undefined) return []
     const hasSuccessor = this.#hasSuccessor(owner)
@@ -200,6 +225,7 @@ export class PeerValues {
     const changes = [...this.#owners.values()].flatMap(removeAll)
     this.#owners.clear()
     this.#scopes.clear()
+    this.#delays.clear()
     return [...changes, ...[...this.#former.values()].flatMap((owner) => this.#forget(owner))]
   }
 
@@ -275,6 +301,21 @@ export class PeerValues {
   }
 
   /**
+   * A peer has deleted a key at the time `at`. That replaces what a new value would replace
+   * (values.md 3.7).
+   */
+  #deleteKept(peer: Peer, key: string, at: number, now: number): ValueChange[] {
+    const replaced = [...this.#owners.values(), ...this.#former.values()].flatMap((owner) => {
+      const stored = owner.values.get(key)
+      return stored !== undefined && stored.at <= at && isNamesakeOf(peer, owner.peer) ? stored : []
+    })
+    if (replaced.length === 0 || !this.#allows(peer, key)) return []
+
+    for (const stored of replaced) stored.isDeleted = true
+    return this.#replaceKept(peer, key, now)
+  }
+
+  /**
    * Drops the values of an exiting owner for which a namesake has a newer one, because the exit of
    * a crashed node is noticed late (values.md 3.7).
    */
@@ -282,9 +323,9 @@ export class PeerValues {
     const namesakes = [...this.#owners.values(), ...this.#former.values()].filter(({ peer }) =>
       isNamesakeOf(peer, owner.peer),
     )
-    return [...owner.values].flatMap(([key, { at }]) => {
+    return [...owner.values].flatMap(([key, { at, isDeleted }]) => {
       const others = namesakes.flatMap(({ values }) => values.get(key) ?? [])
-      const isOutdated = others.some((other) => !other.isRefused && other.at > at)
+      const isOutdated = isDeleted || others.some((other) => !other.isRefused && other.at > at)
       return (isOutdated && remove(owner, key)) || []
     })
   }
@@ -315,7 +356,7 @@ export class PeerValues {
   }
 
   #add(owner: Owner, key: string, value: StoredValue): boolean {
-    const bytes = owner.bytes + sizeOf(key, value)
+    const bytes = owner.bytes + value.bytes
     if (owner.values.size >= VALUES_MAX || bytes > VALUES_BYTES_MAX) {
       this.refusedCount++
       return false
@@ -379,7 +420,7 @@ function remove(owner: Owner, key: string): ValueChange | undefined {
   const stored = owner.values.get(key)
   if (stored === undefined) return undefined
   owner.values.delete(key)
-  owner.bytes -= sizeOf(key, stored)
+  owner.bytes -= stored.bytes
   return stored.isRefused ? undefined : goneOf(owner.peer, key, stored)
 }
 
@@ -398,8 +439,4 @@ function termsOf({ group, keepMs }: StoredValue): Pick<PeerValue, 'group' | 'kee
 
 function memoryOf({ bytes, values }: Owner): number {
   return bytes + OLD_VALUE_BYTES * values.size
-}
-
-function sizeOf(key: string, { data }: StoredValue): number {
-  return utf8(key).length + data.length
 }

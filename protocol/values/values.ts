@@ -12,14 +12,20 @@ export const VALUES_MAX = 256
 export const VALUES_BYTES_MAX = 65_536
 /** The longest key in bytes of UTF-8. */
 export const VALUE_KEY_BYTES_MAX = 255
-/** How much longer a message is than its keys and data. */
+/** How much longer a message is than its keys, its data and its time. */
 export const VALUES_OVERHEAD_BYTES = 1 + 13 * VALUES_MAX
+/** From this revision of the channel on, a node reads messages with a time (values.md 7). */
+export const TIMED_REVISION = 1
 /** Deeper JSON would exceed the stack of programs that walk through it. */
 const DEPTH_MAX = 128
 
 const ALL = 1
 const CHANGES = 2
 const SCOPE = 3
+const TIMED_ALL = 4
+const TIMED_CHANGES = 5
+const CLOCK = 6
+const TIME_BYTES = 6
 const JSON_DATA = 1
 const NOT_ASCII = /[\x80-\xff]/
 const BYTES_DATA = 2
@@ -29,7 +35,7 @@ export interface ValueEntry {
   readonly key: string
   /** From encodeValue(). Undefined: the value is deleted. */
   readonly data: Uint8Array | undefined
-  /** How long ago the owner set it. */
+  /** How long ago the owner set it. A deletion has an age only in a message with a time. */
   readonly ageMs: number
   /** How long readers keep it after the owner is gone. */
   readonly keepMs: number
@@ -40,6 +46,8 @@ export interface ValuesMessage {
   /** Whether these are all its values. Else they are those that changed. */
   readonly isAll: boolean
   readonly entries: readonly ValueEntry[]
+  /** The time on the sender's clock to which the ages refer. Missing for a reader of revision 0. */
+  readonly sentAt?: number | undefined
 }
 
 /** Names the group of some values in the next message (values.md 5). */
@@ -110,11 +118,15 @@ function parseValue(json: string): unknown {
 }
 
 /** Encodes a message as one frame. */
-export function encodeValues({ isAll, entries }: ValuesMessage): Uint8Array {
-  const writer = new Writer().u8(isAll ? ALL : CHANGES)
+export function encodeValues({ isAll, entries, sentAt }: ValuesMessage): Uint8Array {
+  const isTimed = sentAt !== undefined
+  const writer = isTimed
+    ? writerWithTime(isAll ? TIMED_ALL : TIMED_CHANGES, sentAt)
+    : new Writer().u8(isAll ? ALL : CHANGES)
   for (const { key, data, ageMs, keepMs } of entries) {
     writer.text1(key).u32(data?.length ?? 0)
     if (data !== undefined) writer.bytes(data).u32(ageMs).u32(keepMs)
+    else if (isTimed) writer.u32(ageMs)
   }
   return writer.finish()
 }
@@ -124,15 +136,18 @@ export function encodeValues({ isAll, entries }: ValuesMessage): Uint8Array {
  * @throws WireError unless it matches the grammar (values.md 3.1).
  */
 export function decodeValues([frame, ...others]: Frames): ValuesMessage {
-  const isTooLong = (frame?.length ?? 0) > VALUES_BYTES_MAX + VALUES_OVERHEAD_BYTES
+  const isTooLong = (frame?.length ?? 0) > VALUES_BYTES_MAX + VALUES_OVERHEAD_BYTES + TIME_BYTES
   if (frame === undefined || others.length > 0 || isTooLong) {
     throw new WireError('values.md 3.1', 'a message about values has one frame of limited size')
   }
   const reader = new Reader(frame, 'values.md 3.1')
   const kind = reader.u8()
-  if (kind !== ALL && kind !== CHANGES) {
+  const isTimed = kind === TIMED_ALL || kind === TIMED_CHANGES
+  if (kind !== ALL && kind !== CHANGES && !isTimed) {
     throw new WireError('values.md 3.1', `a message of the unknown kind ${kind}`)
   }
+
+  const sentAt = isTimed ? readTime(reader) : undefined
   const entries = new Map<string, ValueEntry>()
   while (reader.left > 0) {
     const key = reader.text1()
@@ -141,10 +156,46 @@ export function decodeValues([frame, ...others]: Frames): ValuesMessage {
     }
     const length = reader.u32()
     const data = length === 0 ? undefined : reader.bytes(length)
-    const [ageMs, keepMs] = data === undefined ? [0, 0] : [reader.u32(), reader.u32()]
+    const ageMs = data === undefined && !isTimed ? 0 : reader.u32()
+    const keepMs = data === undefined ? 0 : reader.u32()
     entries.set(key, { key, data, ageMs, keepMs })
   }
-  return { isAll: kind === ALL, entries: [...entries.values()] }
+
+  const list = [...entries.values()]
+  if (!isTimed) return { isAll: kind === ALL, entries: list }
+  return { isAll: kind === TIMED_ALL, entries: list, sentAt }
+}
+
+/** Encodes the present time of an owner as one frame (values.md 7.3). */
+export function encodeClock(now: number): Uint8Array {
+  return writerWithTime(CLOCK, now).finish()
+}
+
+/**
+ * Decodes the time of an owner.
+ * @returns undefined for another kind of message.
+ * @throws WireError unless it matches the grammar.
+ */
+export function decodeClock(content: Frames): number | undefined {
+  const frame = content[0]
+  if (frame?.[0] !== CLOCK) return undefined
+  if (content.length > 1 || frame.length !== 1 + TIME_BYTES) {
+    throw new WireError('values.md 3.1', 'a clock is one frame with a time')
+  }
+  return readTime(new Reader(frame.subarray(1), 'values.md 3.1'))
+}
+
+/** The time is rounded up, so that no delay seems longer than it was. */
+function writerWithTime(kind: number, time: number): Writer {
+  const ms = Math.ceil(time)
+  return new Writer()
+    .u8(kind)
+    .u16(Math.floor(ms / 2 ** 32))
+    .u32(ms % 2 ** 32)
+}
+
+function readTime(reader: Reader): number {
+  return reader.u16() * 2 ** 32 + reader.u32()
 }
 
 /** Encodes a scope as one frame. */

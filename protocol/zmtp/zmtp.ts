@@ -31,6 +31,7 @@ import {
 } from './mechanism.ts'
 import { MemoryBudget } from './memory-budget.ts'
 import { Refusal } from './refusal.ts'
+import { ResendBuffer } from './resend-buffer.ts'
 import {
   encodeSubscription,
   type Subscription,
@@ -504,6 +505,14 @@ export class ZmtpConnection {
   /** The unconfirmed messages, each as its frames. */
   messagesToResend(): Iterable<readonly Uint8Array[]> {
     return this.#output?.messagesToResend() ?? []
+  }
+
+  /** The messages that wait for pollOutput(), each as its frames. Nothing can be written then. */
+  takeUnwritten(): Iterable<readonly Uint8Array[]> {
+    const unwritten = new ResendBuffer()
+    for (let part = this.#output?.poll(); part !== undefined; part = this.#output?.poll())
+      unwritten.add(part)
+    return unwritten.messages()
   }
 
   /**

@@ -244,6 +244,13 @@ class SimulatedMeshConnection extends MeshConnection {
     this.resendBytes += chunk.bytes
   }
 
+  protected dequeue(): readonly ZreMessage[] {
+    const chunks = this.#output ?? []
+    this.#output = undefined
+    this.outputBytes = 0
+    return chunks.flatMap(({ message }) => message ?? [])
+  }
+
   protected encodePing(number: number): void {
     this.#sendControl({ type: 'ping', number }, PING_BYTES)
   }

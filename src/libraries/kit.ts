@@ -172,9 +172,11 @@ export {
   describerOf,
   heldEventsOf,
   isConnected,
+  listenToOutages,
   peerChannelsOf,
   settingsOf,
   settleWaits,
+  timeOf,
   wantUnseen,
   workContextOf,
 } from '../node/node-internals.ts'

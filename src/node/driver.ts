@@ -5,11 +5,12 @@
 
 import { NEVER } from '../../protocol/base/time.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
-import type { Effect, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
+import type { Effect, PeerEvent, Trace, UnsentCalls } from '../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../protocol/peers/peer/connection-states.ts'
 import { handshakeMs } from '../../protocol/peers/peer/liveness.ts'
 import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Waiters } from '../base/waiters.ts'
+import { type ElapsedTime, SleepWatch } from './elapsed-time.ts'
 import type { LyreEvent } from './events/events.ts'
 import type { ConnectionNotice, PeerChange } from './node-part.ts'
 import { NodeTimer } from './node-timer.ts'
@@ -39,6 +40,9 @@ export interface DriverHandlers {
   readonly stuck: (isStuck: boolean) => void
   /** The process has not run for so long that peers may have forgotten the node. */
   readonly stoodStill: () => void
+  /** The wall clock has jumped. `sleptMs` is 0 unless the machine has slept. */
+  readonly clockJumped: (sleptMs: number) => void
+  readonly unsentCalls: (calls: UnsentCalls) => void
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
 }
@@ -47,7 +51,8 @@ export interface DriverHandlers {
 const BACKLOG_BYTES_MAX = 1_048_576
 
 /** Drives one node, over all its runs. Call run() after each command to Harmony. */
-export class Driver {
+export class Driver implements ElapsedTime {
+  sleptMs = 0
   /** Set when the process exits, so that no later turn can write a message. */
   writesAtOnce = false
   readonly parts: NodeParts
@@ -57,6 +62,7 @@ export class Driver {
   readonly #handlers: DriverHandlers
   #running: Running | undefined
   readonly #standstillMs: number
+  readonly #sleepWatch: SleepWatch
   #isDraining = false
   /**
    * The earliest timeout of all parts. It is cached, so that they are not polled for each message.
@@ -77,12 +83,22 @@ export class Driver {
     this.#emit = handlers.emit
     this.#handlers = handlers
     this.#standstillMs = node.settings.expiredTimeoutMs * STANDSTILL_SHARE
+    this.#sleepWatch = new SleepWatch(node.host.clock)
     this.#lastNow = Number.NEGATIVE_INFINITY
   }
 
   /** The current time. It is remembered, so that the time passed to Harmony never goes back. */
   now(): number {
-    return this.#since(this.#node.host.clock.now())
+    const now = this.#node.host.clock.now()
+    const sleptMs = this.#sleepWatch.check(now)
+    if (sleptMs !== undefined) this.#handleJump(sleptMs)
+    return this.#since(now)
+  }
+
+  #handleJump(sleptMs: number): void {
+    this.sleptMs += sleptMs
+    if (sleptMs > this.#standstillMs) this.#handlers.stoodStill()
+    this.#handlers.clockJumped(sleptMs)
   }
 
   /**
@@ -189,6 +205,9 @@ export class Driver {
       case 'stuck':
         this.#handlers.stuck(effect.isStuck)
         break
+      case 'unsent-calls':
+        this.#handlers.unsentCalls(effect)
+        break
       case 'seed':
         this.parts.discoveries.handleOutcome(effect)
         break
@@ -289,9 +308,10 @@ export class Driver {
       batchRead: () => this.#arm(),
       mailbox: (connection) => harmony.mailbox(connection),
       sessionWith: (uuid) => harmony.sessionWith(uuid),
+      checkTime: this.now.bind(this),
       written: (connection) => {
         this.#commandCount = 0
-        harmony.handleWritten(connection, this.now())
+        harmony.handleWritten(connection, this.#lastNow)
         this.#waiters.settle()
         this.#arm()
       },

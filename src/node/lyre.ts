@@ -500,9 +500,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
   ): this {
     this.#handleListener(type, handler)
     const listener = this.#events.watchedListeners.wrap(handler) as (event: unknown) => void
-    this.#events.lateReaders.add(type, (event) => {
+    const read = (event: unknown): void => {
       if (super.listeners(type).includes(listener)) listener.call(context ?? this, event)
-    })
+    }
+    this.#events.lateReaders.add(type, read, context)
     return super.on(type, listener, context)
   }
 

@@ -21,6 +21,7 @@ import type { DeviceGate } from './devices/device-gate.ts'
 import { createDeviceNode, DEVICE_NODES, type DeviceNode } from './devices/device-node.ts'
 import { Dispatcher, type EventObserver } from './dispatcher.ts'
 import { Driver } from './driver.ts'
+import { SLEPT, UNSENT_CALLS } from './events/library-listeners.ts'
 import { LIST_OPENERS, ListQueries } from './lists/list-queries.ts'
 import { LOG_CHANNELS, LogChannel } from './log/log-channel.ts'
 import { repeat } from './loops/periodic-loop.ts'
@@ -46,7 +47,7 @@ import { ValueDelivery } from './stopping/value-delivery.ts'
 import { awaitStart, awaitSync } from './sync-waits.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
-import { LIBRARY_PREFIX, Values } from './values/values.ts'
+import { LIBRARY_PREFIX, VALUES_CHANNEL, Values } from './values/values.ts'
 import { FAILURE_LOGS } from './warnings/log-failure.ts'
 import { NodeContext } from './wiring/node-context.ts'
 import { NodeParts } from './wiring/node-parts.ts'
@@ -226,7 +227,7 @@ export class NodeAssembly {
   }
 
   sendQueuesOf(sender: string): SendQueues {
-    return createSendQueues(this.core.harmony, this.core.waiters, sender)
+    return createSendQueues(this.core, this.core.sender.reunion, sender)
   }
 
   openChannels(): Channels {
@@ -257,13 +258,16 @@ export class NodeAssembly {
    */
   openValues(): Values {
     if (this.values !== undefined) return this.values
+    const channels = this.openChannels()
     this.values = new Values({
       clock: this.core.host.clock,
       messageBytesMax: this.core.settings.limits.messageBytesMax,
       subscriptions: this.core.settings.want ?? [EVERY_KEY],
       rights: this.core.rights,
       self: this.#lyre,
-      channel: (name) => this.#lyre.channel(name),
+      time: this.core.driver,
+      channel: (name, revision) => channels.open(name, { revision }),
+      revisionOf: (uuid) => channels.revisionOf(VALUES_CHANNEL, uuid),
       trackSend: (uuid, kind) => {
         if (!this.core.settings.isInternal)
           this.core.harmony.lastDeliveries.trackLastSend(uuid, kind)
@@ -285,12 +289,7 @@ export class NodeAssembly {
     })
     this.core.lifecycle.onStop('flush', () => this.values?.sendLast())
     if (!this.core.settings.isInternal)
-      this.#valueDelivery = new ValueDelivery(
-        this.#lyre,
-        this.core.harmony,
-        this.openChannels(),
-        this.values,
-      )
+      this.#valueDelivery = new ValueDelivery(this.#lyre, this.core.harmony, channels, this.values)
     return this.values
   }
 
@@ -428,6 +427,11 @@ export class NodeAssembly {
       checkAddresses: (now) => checkAddresses(this.core, now),
       stuck: (isStuck) => this.core.events.handleStuck(isStuck),
       stoodStill: () => this.core.settings.isInternal || this.core.sender.reunion.begin(),
+      clockJumped: (sleptMs) => {
+        if (sleptMs > 0) this.core.listeners.emit(SLEPT, sleptMs)
+        else this.core.host.clock.defer(() => this.values?.sendClock())
+      },
+      unsentCalls: (calls) => this.core.listeners.emit(UNSENT_CALLS, calls),
       checked: () => {
         this.core.events.heardEvents.poll()
         this.core.sender.copies?.buffers.poll()

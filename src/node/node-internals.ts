@@ -1,11 +1,15 @@
 // What libraries and commands reach inside of a node.
 
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
+import type { UnsentCalls } from '../../protocol/peers/effects.ts'
 import type { ValueChange } from '../../protocol/values/peer-values.ts'
 import { NodeRegistry } from '../base/node-registry.ts'
 import type { Describer } from './descriptions/describer.ts'
+import type { ElapsedTime } from './elapsed-time.ts'
 import type { EventStream } from './events/event-stream.ts'
 import type { HeldEvents } from './events/held-events.ts'
+import type { LateReaders } from './events/late-readers.ts'
+import { SLEPT, UNSENT_CALLS } from './events/library-listeners.ts'
 import type { WorkContext } from './loops/work-context.ts'
 import type { NodeAssembly } from './node-assembly.ts'
 import type { Settings } from './options/settings.ts'
@@ -17,6 +21,24 @@ export const INTERNALS = new NodeRegistry<NodeAssembly>()
 
 export function heldEventsOf(lyre: object): HeldEvents {
   return INTERNALS.require(lyre).core.events.held
+}
+
+export function lateReadersOf(lyre: object): LateReaders | undefined {
+  return INTERNALS.get(lyre)?.core.events.lateReaders
+}
+
+export function timeOf(lyre: object): ElapsedTime {
+  return INTERNALS.require(lyre).core.driver
+}
+
+/** What the calls of a node have to know about outages. */
+export function listenToOutages(
+  lyre: object,
+  handlers: { slept(ms: number): void; unsent(calls: UnsentCalls): void },
+): void {
+  const { listeners } = INTERNALS.require(lyre).core
+  listeners.add(SLEPT, handlers.slept)
+  listeners.add(UNSENT_CALLS, handlers.unsent)
 }
 
 export function workContextOf(lyre: object): WorkContext {

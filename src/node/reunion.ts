@@ -1,7 +1,7 @@
-// A program that blocks for longer than the expired timeout is forgotten by its peers, while its
-// own node still lists them. Its next messages would go into dead connections, so they wait here
+// A program that blocks or sleeps for longer than the expired timeout is forgotten by its peers,
+// while its own node still lists them. Its messages would go into dead connections, so they wait
 // until the node has met those peers again.
-// Spec: harmony.md 4.18.
+// Spec: harmony.md 4.18 and 4.19.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { listFirst } from '../../protocol/base/short-lists.ts'
@@ -26,8 +26,8 @@ interface HeldMessage {
 export class Reunion {
   /** The peers from before the block. Undefined unless messages have to wait. */
   peers: Peer[] | undefined
-  /** The names of the peers that the messages wait for. */
-  awaited: () => string[] = () => []
+  /** The peers that the messages wait for. */
+  awaited: () => readonly Pick<Peer, 'uuid' | 'name'>[] = () => []
   readonly #node: NodeContext
   readonly #driver: Driver
   #held: HeldMessage[] = []
@@ -43,11 +43,17 @@ export class Reunion {
     const { harmony, host, lifecycle } = this.#node
     if (this.peers !== undefined || !lifecycle.current.isOnline || harmony.peerCount() === 0) return
     this.peers = harmony.peers()
-    this.awaited = () => this.peers?.map(({ name }) => name) ?? []
+    this.awaited = () => this.peers ?? []
+    if (!this.#driver.writesAtOnce) lifecycle.current.network?.mesh.withhold()
 
     const ending = new AbortController()
     this.#ending = ending
     host.clock.defer(() => ending.signal.aborted || void this.#awaitPeers(ending.signal))
+  }
+
+  /** Whether this peer may have forgotten the node. Ask only while `peers` is set. */
+  awaits(uuid: Uuid): boolean {
+    return this.awaited().some((peer) => peer.uuid === uuid)
   }
 
   /** @returns the number of its recipients. */
@@ -79,6 +85,7 @@ export class Reunion {
     this.#node.harmony.flow.heldBytes = 0
     this.#held = []
     this.#ending?.abort(END)
+    this.#node.lifecycle.current.network?.mesh.endWithholding('write')
 
     const missed = held.map((message) => this.#send(message)).filter(({ length }) => length > 0)
     this.#node.waiters.settle()
@@ -102,7 +109,8 @@ export class Reunion {
   }
 
   async #awaitPeers(signal: AbortSignal): Promise<void> {
-    const { harmony, settings, waiters } = this.#node
+    const { harmony, lifecycle, settings, waiters } = this.#node
+    lifecycle.current.network?.mesh.endWithholding('replace')
     const awaited = harmony.lastDeliveries.checkSessions()
     this.awaited = awaited
     this.#driver.run()

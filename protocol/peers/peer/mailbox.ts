@@ -10,10 +10,10 @@ import { LinkEstimate, PING_BYTES_ASSUMED, PINGS_PER_WINDOW } from '../../links/
 import type { PieceWindow } from '../../links/piece-window.ts'
 import { COPY_BYTES_MAX } from '../../zmtp/frame-writer.ts'
 import type { SessionToken } from '../../zmtp/session-mechanism.ts'
-import type { ZreCommand } from '../../zre/zre.ts'
+import type { Frames, ZreCommand, ZreMessage } from '../../zre/zre.ts'
 import { LatestShouts } from './latest-shouts.ts'
 import { CONGESTED_BYTES_MAX, type MailboxLimits, MessageQueue } from './message-queue.ts'
-import { isContent, type MessageCounts, type QueuedMessage } from './queued-message.ts'
+import { isContent, type MessageCounts, type QueuedMessage, queuedAgain } from './queued-message.ts'
 import type { Row } from './row.ts'
 import { TrackedSends } from './tracked-sends.ts'
 import { type Mark, WrittenMessages } from './written-messages.ts'
@@ -46,6 +46,11 @@ export interface ResendableMessages {
 export interface NetworkPath {
   /** Whether it is known to be fast: within one machine, or simulated without a bandwidth. */
   readonly isUnlimited: boolean
+  /**
+   * Gives up the messages that were encoded and have not reached the socket. It returns none if the
+   * connection will still write them.
+   */
+  takeUnwritten?(): readonly ZreMessage[]
 }
 
 /**
@@ -139,10 +144,13 @@ export class Mailbox {
 
   /**
    * Ends the session. Unconfirmed messages count as lost, and the application's waiting messages
-   * stay until the next open().
+   * stay until the next open(). So do those that have not reached their socket (harmony.md 5.9).
    * @returns how many of the application's messages were lost.
    */
   endSession(): number {
+    const unwritten = this.path?.takeUnwritten?.().flatMap(queuedAgain) ?? []
+    if (unwritten.length > 0) this.#requeue(unwritten)
+
     this.estimate = undefined
     this.pieceWindow = undefined
     this.latest?.endBegun('dropped')
@@ -153,7 +161,13 @@ export class Mailbox {
     this.#newBytes = NEW_BYTES_MAX
     this.#hasContentSincePing = this.#queue.contentCount > 0
     this.#confirmingPingNumber = 0
-    return this.#written.endSession()
+    return this.#written.endSession(unwritten.length)
+  }
+
+  #requeue(messages: readonly QueuedMessage[]): void {
+    const isTracked = this.tracked.message > this.#written.settled.contents
+    this.#queue.unshift(messages)
+    if (isTracked) this.tracked.message = this.contentCount
   }
 
   // Sending.
@@ -371,6 +385,11 @@ export class Mailbox {
     this.#counts.sent++
     this.#counts.dropped++
     this.inFlight.programBytes += OVERHEAD_BYTES
+  }
+
+  /** See `MessageQueue.takeCalls()`. */
+  takeCalls(): Frames[] {
+    return this.#queue.takeCalls()
   }
 
   /**

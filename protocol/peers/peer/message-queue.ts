@@ -1,9 +1,9 @@
 // The messages that wait for one peer, with their totals and limits.
 // Spec: harmony.md 4.8, 7.6 to 7.8.
 
-import { channelOfGroup, MEMBERS_GROUP } from '../../channels/channels.ts'
+import { channelOfGroup, isOfCalls, MEMBERS_GROUP } from '../../channels/channels.ts'
 import type { BytesInFlight } from '../../links/bytes-in-flight.ts'
-import type { ZreCommand } from '../../zre/zre.ts'
+import type { Frames, ZreCommand } from '../../zre/zre.ts'
 import { isContent, type MessageCounts, type QueuedMessage } from './queued-message.ts'
 
 /** The limits of one mailbox. */
@@ -133,6 +133,33 @@ export class MessageQueue {
     this.#counts.dropped++
     this.#addGap()
     return true
+  }
+
+  /** Puts messages in front of the waiting ones. */
+  unshift(messages: readonly QueuedMessage[]): void {
+    this.#compact()
+    const later = this.#messages
+    this.#messages = NO_MESSAGES
+    for (const message of messages) this.push(message)
+    this.#messages = [...this.#messages, ...later]
+  }
+
+  /**
+   * Removes the messages of the channel of calls, as if they had never been sent.
+   * @returns their contents, without the mark.
+   */
+  takeCalls(): Frames[] {
+    const contents: Frames[] = []
+    for (const [index, message] of this.#messages.entries()) {
+      if (message?.type !== 'whisper' || !isOfCalls(message.content[0])) continue
+      this.#messages[index] = undefined
+      this.#release(message)
+      this.#counts.sent--
+      contents.push(message.content.slice(1))
+    }
+
+    if (this.count === 0) this.#handleEmpty()
+    return contents
   }
 
   /** Drops all messages except those of the application. */

@@ -3,6 +3,9 @@
 
 import {
   BEHIND_GROUP,
+  channelOfGroup,
+  hasChannelPrefix,
+  isOfCalls,
   isOfLog,
   MEMBERS_GROUP,
   READ_GROUP,
@@ -78,4 +81,24 @@ export function isContent(command: ZreCommand | ZreMessage): boolean {
   if (command.type === 'whisper') return !isOfLog(command.content[0])
   if (command.type !== 'shout') return false
   return command.group.charCodeAt(0) !== TILDE || !OWN_GROUPS.has(command.group)
+}
+
+/**
+ * Turns a message that has not left back into a waiting one.
+ * @returns nothing for a message that belongs to its session. Calls belong to it too, but the exit
+ *   returns them to their caller.
+ */
+export function queuedAgain(command: ZreMessage): QueuedMessage[] {
+  if (command.type !== 'whisper' && command.type !== 'shout') return []
+  const isOfSession =
+    command.type === 'shout'
+      ? channelOfGroup(command.group) !== undefined
+      : hasChannelPrefix(command.content) && !isOfCalls(command.content[0])
+  if (isOfSession) return []
+
+  // The frames are views of the connection's buffers.
+  const content = command.content.map((frame) => Uint8Array.from(frame))
+  const bytes = content.reduce((sum, { length }) => sum + length, 0)
+  const { sequence: _, ...unnumbered } = command
+  return [{ ...unnumbered, content, bytes, referenceCount: 0 }]
 }

@@ -171,11 +171,13 @@ export class WrittenMessages {
 
   /**
    * No confirmation can come any more, so unconfirmed messages count as lost.
+   * @param unsentCount how many of them have never left, and count as not sent instead.
    * @returns how many messages of the application the session has lost.
    */
-  endSession(): number {
-    const lostCount = this.contentCount - this.settled.contents
-    this.#counts.unconfirmed -= lostCount
+  endSession(unsentCount = 0): number {
+    const lostCount = this.contentCount - this.settled.contents - unsentCount
+    this.#counts.sent -= unsentCount
+    this.#counts.unconfirmed -= lostCount + unsentCount
     this.#counts.lost += lostCount
     this.settled = this.mark()
     this.#inFlight.confirm(this.#inFlight.position)

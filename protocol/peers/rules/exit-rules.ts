@@ -162,6 +162,8 @@ export function leave(
   if (cause === 'goodbye') peer.handleGoodbye()
   if (cause === 'goodbye') for (const sync of state.syncs) sync.handleGoodbye(peer.uuid)
   let lost = cause === 'stop' || isRead ? lostAtStop : peer.mailbox.endSession()
+  const contents = cause === 'stop' ? [] : peer.mailbox.takeCalls()
+  if (contents.length > 0) state.effects.push({ type: 'unsent-calls', uuid: peer.uuid, contents })
   if (!KEEPING.has(cause) || isReplaced) lost += peer.mailbox.clear()
   state.effects.push({ type: 'exit', peer: peer.view('gone'), cause, lost })
 }

@@ -23,6 +23,7 @@ import {
   type Channel,
   heldEventsOf,
   type Lyre,
+  listenToOutages,
   listsOf,
   type MetricSource,
   perNode,
@@ -31,6 +32,7 @@ import {
   type SendQueues,
   type SlowPeers,
   settingsOf,
+  timeOf,
 } from '../kit.ts'
 import { Announcements, type Server } from './announcements.ts'
 import { AnswerPacer } from './answer-pacer.ts'
@@ -84,6 +86,7 @@ export class Hub {
   readonly #heldEvents: ReturnType<typeof heldEventsOf>
   /** The peers whose send queues are congested. Calls to them are held back. */
   readonly #slowPeers: SlowPeers
+  readonly #time: ReturnType<typeof timeOf>
   readonly #timer: ResettableTimer
   readonly #finishing = new FinishingCalls()
   readonly #watchers = new Set<() => void>()
@@ -96,6 +99,7 @@ export class Hub {
     const { clock, limits } = lyre
     const scope = Scope.overRestarts(lyre)
     this.lyre = lyre
+    this.#time = timeOf(lyre)
     this.rights = new CallRights(scope, () => this.#reconsider())
     this.#timer = scope.timer(() => this.handleTimeout())
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
@@ -169,12 +173,29 @@ export class Hub {
     this.#channel.on('enter', ({ peer }) => this.#announcements.handleEnter(peer.uuid))
     this.#channel.on('exit', ({ peer }) => this.#handleExit(peer))
     scope.on(lyre, 'evasive', ({ peer }) => {
-      this.#caller.handleEvasive(peer.uuid, clock.now())
+      this.#caller.handleEvasive(peer.uuid, this.#time.now())
       this.#arm()
     })
 
     this.lastCalls = new LastCalls(lyre, this.#caller)
     this.#joinStop(scope)
+    this.#followOutages()
+  }
+
+  #followOutages(): void {
+    listenToOutages(this.lyre, {
+      slept: (ms) => {
+        this.#caller.handleSleep(ms)
+        this.#arm()
+      },
+      unsent: ({ uuid, contents }) => {
+        const heads = contents.map(measureCallMessage).filter((head) => head?.type === 'call')
+        this.#caller.handleUnsent(
+          uuid,
+          heads.map((head) => (head as CallHead).id),
+        )
+      },
+    })
   }
 
   /** Lets running calls finish, and last calls leave, when the node stops. */
@@ -226,7 +247,7 @@ export class Hub {
 
   /** @throws TypeError if an argument cannot be encoded, UsageError if they are too large. */
   call(request: CallRequest, given: Parameters<Caller['call']>[1]): OutgoingCall {
-    const call = this.#caller.call(request, given, this.lyre.clock.now())
+    const call = this.#caller.call(request, given, this.#time.now())
     this.#arm()
     return call
   }
@@ -236,7 +257,7 @@ export class Hub {
    * valid.
    */
   release(call: OutgoingCall): void {
-    this.#caller.release(call, this.lyre.clock.now())
+    this.#caller.release(call, this.#time.now())
     this.#arm()
   }
 
@@ -340,7 +361,7 @@ export class Hub {
       case 'services': {
         const hasChanged = this.#announcements.handleServices(peer, message.value)
         const update = { services: this.#announcements.servicesOf(uuid), running: message.running }
-        this.#caller.handleServices(uuid, update, this.lyre.clock.now())
+        this.#caller.handleServices(uuid, update, this.#time.now())
         if (hasChanged) this.#notifyWatchers()
         break
       }
@@ -360,7 +381,7 @@ export class Hub {
         break
 
       default:
-        this.#caller.handleMessage(uuid, message, this.lyre.clock.now())
+        this.#caller.handleMessage(uuid, message, this.#time.now())
     }
 
     this.#arm()
@@ -433,7 +454,7 @@ export class Hub {
     const hasServed = this.#announcements.handleExit(peer)
     this.#callee.handleExit(peer.uuid)
     this.#pacer.handleExit(peer.uuid)
-    this.#caller.handleExit(peer.uuid, this.lyre.clock.now())
+    this.#caller.handleExit(peer.uuid, this.#time.now())
     this.#exiting = undefined
     if (this.#callee.isReady) this.#startSoon()
     if (hasServed) this.#notifyWatchers()
@@ -502,13 +523,13 @@ export class Hub {
   }
 
   #sendWaiting(): void {
-    this.#caller.handleRoom(this.lyre.clock.now())
+    this.#caller.handleRoom(this.#time.now())
     this.#arm()
   }
 
   /** Ends the calls whose time is up. It may be called at any time. */
   handleTimeout(): void {
-    const now = this.lyre.clock.now()
+    const now = this.#time.now()
     this.#caller.handleTimeout(now)
     this.#callee.handleTimeout(now)
     this.#handleCalleeChange()

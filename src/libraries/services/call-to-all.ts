@@ -154,7 +154,7 @@ export class CallToAll implements OpenCallToAll {
 
     const call = new Call(
       this.#hub,
-      { ...this.#target, uuid: peer.uuid },
+      { ...this.#target, uuid: peer.uuid, isForAll: true },
       {
         begin: () => {
           this.#forgetIfDelivered()

@@ -94,9 +94,10 @@ export class Channels {
    * Opens a channel, or returns it if it is open.
    * @param joins if false, the node is in the channel only with peers that have joined its group
    *   (channels.md 2.7).
+   * @param revision of the channel's protocol, which this node reads (channels.md 2.8).
    * @throws UsageError if the name is wrong.
    */
-  open(name: string, { joins = true } = {}): Channel {
+  open(name: string, { joins = true, revision = 0 } = {}): Channel {
     const there = this.#channels.get(name)
     if (there !== undefined && joins) this.#node.join(groupOfChannel(name))
     if (there !== undefined) return there
@@ -147,8 +148,14 @@ export class Channels {
     this.#book.open(
       name,
       this.#node.members(group).map(({ uuid }) => uuid),
+      revision,
     )
     return channel
+  }
+
+  /** The revision of a channel's protocol that a peer reads. */
+  revisionOf(name: string, uuid: Uuid): number {
+    return this.#book.revisionOf(name, uuid)
   }
 
   /** Sends a message to a peer that has opened a channel, whether or not this node has. */

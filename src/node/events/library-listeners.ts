@@ -96,3 +96,8 @@ export function listenerOf(
 ): (type: 'start' | 'stop' | typeof LATE_WORK, listener: () => void) => unknown {
   return (type, listener) => LibraryListeners.of(node)?.add(type, listener)
 }
+
+/** The type under which a node says for how many milliseconds its machine has just slept. */
+export const SLEPT = 'slept'
+/** The type under which a node gives back the calls that an exiting peer has never been sent. */
+export const UNSENT_CALLS = 'unsent-calls'

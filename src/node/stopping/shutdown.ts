@@ -217,7 +217,8 @@ export class Shutdown {
     if (!this.#deadlines.awaitsHolders) return undefined
     const { reunion } = this.#node.sender
     const isDone = (): boolean => reunion.peers === undefined
-    return { isDone, awaited: () => reunion.awaited(), end: () => reunion.end() }
+    const awaited = (): string[] => reunion.awaited().map(({ name }) => name)
+    return { isDone, awaited, end: () => reunion.end() }
   }
 
   /** Waits until each kept value, entry, edit and log record has reached the peers that need it. */

@@ -6,11 +6,11 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
-import type { OwnValueRecord } from '../../../protocol/values/own-values.ts'
+import { type OwnEntry, outlivesNode } from '../../../protocol/values/own-values.ts'
 import type { Channels } from '../channels/channels.ts'
 import type { PublicNode } from '../public-node.ts'
 import type { DeliveryLimits, Exit, ReportUnsent, Sharing, Unsent } from '../run/stop-tasks.ts'
-import { isOfProgram, VALUES_CHANNEL, type Values } from '../values/values.ts'
+import { isAwaitedByStop, VALUES_CHANNEL, type Values } from '../values/values.ts'
 import { meetChannel } from './young-node-delivery.ts'
 
 const GROUP = groupOfChannel(VALUES_CHANNEL)
@@ -28,9 +28,9 @@ export class ValueDelivery {
     this.#values = values
   }
 
-  /** Whether the program has a value that peers keep after the node is gone. */
+  /** Whether the program has a value or a deletion that outlives the node. */
   hasKeptValue(): boolean {
-    return this.#ownValues().some(({ keepMs }) => keepMs > 0)
+    return this.#ownValues().some(outlivesNode)
   }
 
   deliver(limits: DeliveryLimits, report: ReportUnsent): Promise<void> | undefined {
@@ -49,10 +49,10 @@ export class ValueDelivery {
     return undefined
   }
 
-  /** Each value with `keepMs` has to reach all its known readers, and at least one subscriber. */
+  /** Each entry that outlives the node has to reach its known readers, and any one subscriber. */
   share(): Sharing[] {
     const { lastDeliveries } = this.#harmony
-    const kept = this.#ownValues().filter(({ keepMs }) => keepMs > 0)
+    const kept = this.#ownValues().filter(outlivesNode)
     if (kept.length > 0) this.#values.sendLast()
 
     return kept.map((value) => {
@@ -90,12 +90,12 @@ export class ValueDelivery {
     }
   }
 
-  #ownValues(): OwnValueRecord[] {
-    return this.#values.outgoing.list().filter(({ key }) => isOfProgram(key))
+  #ownValues(): OwnEntry[] {
+    return this.#values.outgoing.entries().filter(isAwaitedByStop)
   }
 
   /** A value with `keepMs` should outlive its node, which it cannot if no peer ever came. */
-  #isKeptByNobody({ keepMs }: OwnValueRecord): boolean {
+  #isKeptByNobody({ keepMs }: OwnEntry): boolean {
     return keepMs > 0 && !this.#harmony.hasMetPeer
   }
 
@@ -111,7 +111,7 @@ export class ValueDelivery {
     const unconfirmed = harmony.lastDeliveries.listUnconfirmed()
     // The subscriptions of a node that never entered are unknown, and it may want nothing. So it
     // only counts as lacking a value that no other peer has received either.
-    const lacks = ({ uuid, name }: Synced['missing'][number], { key }: OwnValueRecord): boolean =>
+    const lacks = ({ uuid, name }: Synced['missing'][number], { key }: OwnEntry): boolean =>
       harmony.peer(uuid) === undefined
         ? !outgoing.isShared(key)
         : outgoing.isOwed(uuid, key) || unconfirmed.some((peer) => peer.name === name)
@@ -124,8 +124,9 @@ export class ValueDelivery {
     })
   }
 
-  #describe({ key, keepMs }: OwnValueRecord, peers: readonly string[] = []): Unsent {
-    const endsWithNode = keepMs === 0 || !this.#harmony.hasMetPeer
-    return { what: 'the value of', key, peers, endsWithNode }
+  #describe(entry: OwnEntry, peers: readonly string[] = []): Unsent {
+    const what = entry.data === undefined ? 'the deletion of' : 'the value of'
+    const endsWithNode = !outlivesNode(entry) || !this.#harmony.hasMetPeer
+    return { what, key: entry.key, peers, endsWithNode }
   }
 }

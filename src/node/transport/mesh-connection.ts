@@ -161,9 +161,10 @@ interface States {
   flush: 'idle' | 'scheduled' | 'requested'
   /**
    * `draining`: the mesh stops, so the stream ends as soon as the mailbox is empty. `ended`:
-   * nothing can be written any more.
+   * nothing can be written any more. `withheld`: nothing is written for now, because the peer may
+   * have closed its end while this process did not run.
    */
-  output: 'open' | 'draining' | 'ended'
+  output: 'open' | 'withheld' | 'draining' | 'ended'
 }
 
 /**
@@ -282,6 +283,25 @@ export abstract class MeshConnection
     this.flush = 'idle'
   }
 
+  withhold(this: States): void {
+    if (this.output === 'open') this.output = 'withheld'
+  }
+
+  endWithholding(this: States): void {
+    if (this.output === 'withheld') this.output = 'open'
+  }
+
+  /** Closes the stream without writing what is queued. */
+  abandon(this: States & Pick<MeshConnection, 'stream'>): void {
+    this.output = 'ended'
+    this.stream.destroy()
+  }
+
+  takeUnwritten(): readonly ZreMessage[] {
+    if (this.live && this.output === 'withheld') this.abandon()
+    return this.live && this.output !== 'ended' ? [] : this.dequeue()
+  }
+
   beginDraining(this: States): void {
     if (this.output === 'open') this.output = 'draining'
   }
@@ -310,6 +330,8 @@ export abstract class MeshConnection
    * @returns its bytes, counted like `messageBytes`.
    */
   protected abstract queue(command: ZreCommand, sequence: number): number
+  /** Removes the messages that writeOutput() has not passed to the stream. */
+  protected abstract dequeue(): readonly ZreMessage[]
   /** Queues a PING behind all messages that were queued before it. */
   protected abstract encodePing(number: number): void
   /** Queues a PONG that answers no PING. */

@@ -61,7 +61,7 @@ type Content = Extract<ZreMessage, { readonly type: 'whisper' | 'shout' }>
 
 /**
  * The callbacks of the mesh. Commands such as dial(), write() and close() call only `mailbox`,
- * `sessionWith`, `written` and `rearmTimer` before they return, so the peer machine can give them
+ * `checkTime`, `sessionWith`, `written` and `rearmTimer` before they return, so the peer machine can give them
  * safely. Events of streams and handleTimeout() call the others too.
  */
 export interface MeshHandlers {
@@ -86,6 +86,8 @@ export interface MeshHandlers {
   mailbox(id: ConnectionId): Mailbox | undefined
   /** @returns what a node has to prove to continue its session over a new connection. */
   readonly sessionWith: SessionWith
+  /** The mesh is about to write. If the process has not run for long, this calls withhold(). */
+  checkTime(): void
   /** The mesh has written as much as the connection accepts for now. */
   written(id: ConnectionId): void
   /** pollTimeout() is now earlier than before. */
@@ -241,6 +243,36 @@ export class Mesh {
   /** Writes all mailboxes now, because the process ends. */
   flush(): void {
     for (const connection of [...this.#connections.values()]) this.#flush(connection)
+  }
+
+  /**
+   * Stops writing to the connections that have messages left from before a long block, because the
+   * peers may have closed them (harmony.md 4.19). Call endWithholding() soon.
+   */
+  withhold(): void {
+    for (const connection of this.#connections.values()) {
+      const mailbox = connection.hasMailbox ? this.#mailboxOf(connection) : undefined
+      if (mailbox === undefined) continue
+      const isUnwritten = mailbox.unconfirmed > 0 && connection.outputBytes > 0
+      if (!isUnwritten && mailbox.waiting.messages === 0) continue
+      mailbox.detach()
+      connection.withhold()
+    }
+  }
+
+  /**
+   * @param how `replace` closes these connections, so that the messages leave over the next ones.
+   *   `write` is for a node that has no time for that.
+   */
+  endWithholding(how: 'replace' | 'write'): void {
+    for (const connection of this.#connections.values()) {
+      if (connection.output !== 'withheld') continue
+      if (how === 'replace') connection.abandon()
+      else {
+        connection.endWithholding()
+        this.#schedule(connection)
+      }
+    }
   }
 
   /**
@@ -823,7 +855,10 @@ export class Mesh {
   /** Writes the queue of the connection, and then its mailbox, as long as the stream has room. */
   #flush(connection: MeshConnection): void {
     connection.handleFlush()
-    if (!connection.live || connection.output === 'ended') return
+    if (!connection.live) return
+    this.#handlers.checkTime()
+    if (connection.output === 'ended' || connection.output === 'withheld') return
+
     const { id } = connection
     const mailbox = this.#mailboxOf(connection)
     let more = true

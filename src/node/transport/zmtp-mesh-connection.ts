@@ -240,6 +240,10 @@ class ZmtpMeshConnection extends MeshConnection {
     }
   }
 
+  protected dequeue(): readonly ZreMessage[] {
+    return this.outputBytes === 0 ? [] : [...this.zmtp.takeUnwritten()].map((it) => decodeZre(it))
+  }
+
   protected encodePing(number: number): void {
     this.zmtp.ping(encodeNumber(number))
   }

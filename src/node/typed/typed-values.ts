@@ -10,7 +10,7 @@ import type { ValueEvent } from '../events/events.ts'
 import { listen } from '../events/library-listeners.ts'
 import type { FindOptions, Found } from '../lists/list-queries.ts'
 import type { Lyre } from '../lyre.ts'
-import { describerOf } from '../node-internals.ts'
+import { describerOf, lateReadersOf } from '../node-internals.ts'
 import { checkJsonWrite } from '../values/json-writes.ts'
 import {
   type InputAt,
@@ -107,6 +107,7 @@ class NodeValues extends ValidatedValues {
     this.#lyre = lyre
     this.#validators = validators
     this.#describe()
+    lateReadersOf(lyre)?.expect(this)
   }
 
   set(key: string, value: unknown, options?: ValueOptions): void {

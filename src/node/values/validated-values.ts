@@ -12,7 +12,7 @@ type Listener = (event: ValueEvent) => void
 /** A node or a tab. */
 interface ValueSource {
   values(key?: string): readonly PeerValue[]
-  on(type: 'value', listener: Listener): unknown
+  on(type: 'value', listener: Listener, context: object): unknown
   off(type: 'value', listener: Listener): unknown
 }
 
@@ -57,7 +57,7 @@ export class ValidatedValues {
         return handler({ ...event, value, previous })
       })
     this.#listeners.set(handler, listener)
-    this.#lyre.on(type, listener)
+    this.#lyre.on(type, listener, this)
     return this
   }
 

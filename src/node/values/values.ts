@@ -4,9 +4,10 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { Path } from '../../../protocol/base/plain-data.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
 import type { KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
-import { OwnValues } from '../../../protocol/values/own-values.ts'
+import { type OwnEntry, OwnValues, outlivesNode } from '../../../protocol/values/own-values.ts'
 import type { PeerValue } from '../../../protocol/values/peer-values.ts'
 import { PeerValues, type ValueChange } from '../../../protocol/values/peer-values.ts'
 import { isMember } from '../../../protocol/values/private-groups.ts'
@@ -18,7 +19,9 @@ import {
 } from '../../../protocol/values/subscriptions.ts'
 import {
   decodeValue,
+  encodeClock,
   encodeValueOrThrow,
+  TIMED_REVISION,
   VALUE_KEY_BYTES_MAX,
 } from '../../../protocol/values/values.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
@@ -27,6 +30,7 @@ import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
 import { SlowPeers } from '../channels/slow-peers.ts'
+import type { ElapsedTime } from '../elapsed-time.ts'
 import type { LyreEvent, ValueEvent } from '../events/events.ts'
 import type { WarningEvent } from '../warnings/warning-event.ts'
 import { OwnSubscriptions, type SubscriptionsNode } from './own-subscriptions.ts'
@@ -86,13 +90,17 @@ interface ValueRights {
 /** What the values need of their node. */
 export interface ValuesNode extends SubscriptionsNode {
   readonly clock: Clock
+  /** Values also age while the machine sleeps. */
+  readonly time: ElapsedTime
   readonly messageBytesMax: number
   /** The option `want`. */
   readonly subscriptions: readonly string[]
   readonly rights: ValueRights
   /** The node, as the rights know it. */
   readonly self: Actor
-  channel(name: string): Channel
+  channel(name: string, revision: number): Channel
+  /** The revision of the channel that a peer reads. */
+  revisionOf(uuid: Uuid): number
   /** The last message to this peer has a value of the program. */
   trackSend(uuid: Uuid, kind: 'value' | 'kept'): void
   /** All groups that peers are in, also those that the application does not see. */
@@ -121,6 +129,8 @@ export function isOfProgram(key: string): boolean {
 }
 /** Seven days. */
 const KEEP_MAX_MS = 604_800_000
+/** A reader's allowance for drift, by which ages are too small, reaches 1.8 s in this time. */
+const CLOCK_INTERVAL_MS = 1_800_000
 
 /** All live values that a node has and knows. */
 export class Values {
@@ -139,6 +149,8 @@ export class Values {
    */
   #shown: readonly string[]
   readonly #showTimer: Timer
+  /** Undefined until a peer has been sent a value of the program. */
+  #clockTimer: Timer | undefined
   /** Peers with a long send queue. Changes for them are coalesced, and sent at the next turn. */
   readonly #slowPeers: SlowPeers
   readonly #unseenListeners = new Set<(change: ValueChange) => void>()
@@ -155,13 +167,13 @@ export class Values {
     const subscriptionsOf = (uuid: Uuid) => this.#peerSubscriptions.of(uuid)
     this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, subscriptionsOf)
 
-    this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(node.clock.now())))
+    this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(this.#now())))
     this.#showTimer = node.clock.timer(() => this.#show())
 
     // Subscribe before the channel opens, or peers would send all their values (values.md 4.2).
     this.#ownSubscriptions = new OwnSubscriptions(node, node.subscriptions)
     this.#shown = this.#ownSubscriptions.list()
-    this.#channel = node.channel(VALUES_CHANNEL)
+    this.#channel = node.channel(VALUES_CHANNEL, TIMED_REVISION)
     this.#slowPeers = new SlowPeers(this.#channel.takeTurns(), (uuid) => this.#write(uuid))
 
     for (const group of node.peerGroups()) {
@@ -173,7 +185,7 @@ export class Values {
     this.#channel.on('enter', ({ peer }) => this.#enter(peer))
     this.#channel.on('exit', ({ peer }) => {
       this.#own.handleExit(peer.uuid)
-      this.#forget(this.#theirs.handleExit(peer, node.clock.now()))
+      this.#forget(this.#theirs.handleExit(peer, this.#now()))
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
@@ -209,8 +221,19 @@ export class Values {
     }
 
     const data = value === undefined ? undefined : encodeOwnValue(key, value, dates)
-    const at = this.#node.clock.now() - ageMs
-    const exceeded = this.#own.set(key, data && { data, group, keepMs: Math.round(keepMs), at })
+    const terms = { group, keepMs: Math.round(keepMs), at: this.#now() - ageMs }
+    if (data !== undefined) this.#store(key, { data, ...terms })
+    else if (isOfProgram(key)) this.#own.delete(key, terms)
+    else this.#own.set(key, undefined)
+
+    this.#changeCounts.out++
+    this.#node.emitOwn({ key, data, ageMs })
+    this.#writeAll()
+  }
+
+  /** @throws UsageError if a limit is exceeded. */
+  #store(key: string, value: Parameters<OwnValues['set']>[1]): void {
+    const exceeded = this.#own.set(key, value)
     if (exceeded?.limit === 'count') {
       throw new UsageError(
         `a node can have ${exceeded.max} values: take one back with set(key, undefined)`,
@@ -221,15 +244,11 @@ export class Values {
         `the value of ${key} is too large: all values of a node together can have ${exceeded.max} bytes`,
       )
     }
-
-    if (data !== undefined) this.#maySet(this.#node.self, key)
-    this.#changeCounts.out++
-    this.#node.emitOwn({ key, data, ageMs })
-    this.#writeAll()
+    this.#maySet(this.#node.self, key)
   }
 
   /** The values of this node, and which peers have been sent them. */
-  get outgoing(): Pick<OwnValues, 'list' | 'isShared' | 'isOwed' | 'holdersOf'> {
+  get outgoing(): Pick<OwnValues, 'entries' | 'isShared' | 'isOwed' | 'holdersOf'> {
     return this.#own
   }
 
@@ -239,7 +258,7 @@ export class Values {
   }
 
   own(): OwnValue[] {
-    const now = this.#node.clock.now()
+    const now = this.#now()
     return this.#own.list().map(({ key, data, group, keepMs, at }) => {
       return { key, value: decodeValue(data), ageMs: Math.round(now - at), group, keepMs }
     })
@@ -254,7 +273,7 @@ export class Values {
       const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
       this.#node.warn(createWarning('value-unwanted', text))
     }
-    const known = this.#theirs.list(key, this.#node.clock.now())
+    const known = this.#theirs.list(key, this.#now())
     return known.filter((value) => isWanted(this.#shown, value.key))
   }
 
@@ -280,7 +299,7 @@ export class Values {
     const withdraw = this.#ownSubscriptions.add(subscriptions, { isSeen: false })
     const hear = (change: ValueChange) => isWanted(subscriptions, change.key) && listener(change)
     this.#unseenListeners.add(hear)
-    for (const { isOld, ...known } of this.#theirs.list(undefined, this.#node.clock.now())) {
+    for (const { isOld, ...known } of this.#theirs.list(undefined, this.#now())) {
       if (!isOld) hear({ ...known, previous: undefined })
     }
     return () => {
@@ -311,13 +330,15 @@ export class Values {
 
   /** The node has left the network, and forgets the kept values too. */
   handleStop(): void {
+    this.#clockTimer?.set(NEVER)
+    this.#clockTimer = undefined
     this.#forget(this.#theirs.clear())
   }
 
   /** The list of devices has changed. */
   reconsider(): void {
     this.#checkOwn()
-    this.#notify(this.#theirs.reconsider(this.#node.clock.now()))
+    this.#notify(this.#theirs.reconsider(this.#now()))
   }
 
   /**
@@ -355,7 +376,7 @@ export class Values {
       return
     this.#shown = after
     const changes: ValueChange[] = []
-    for (const { isOld: _, ...known } of this.#theirs.list(undefined, this.#node.clock.now())) {
+    for (const { isOld: _, ...known } of this.#theirs.list(undefined, this.#now())) {
       const isShown = isWanted(after, known.key)
       if (isShown === isWanted(before, known.key)) continue
       if (isShown) changes.push({ ...known, previous: undefined })
@@ -393,7 +414,7 @@ export class Values {
   #read(peer: Peer, content: readonly Uint8Array[]): void {
     const { refusedCount } = this.#theirs
     try {
-      const changes = this.#theirs.handleMessage(peer, content, this.#node.clock.now())
+      const changes = this.#theirs.handleMessage(peer, content, this.#now())
       if (this.#theirs.refusedCount > refusedCount) this.#node.count('values-limit')
       this.#notify(changes)
     } catch (error) {
@@ -411,13 +432,38 @@ export class Values {
   }
 
   #send(uuid: Uuid): void {
-    const isTracked = this.#own.hasPending(uuid, isOfProgram)
-    const isKept = isTracked && this.#own.hasPending(uuid, isKeptValue)
-    for (const message of this.#own.take(uuid, this.#node.clock.now(), { withScopes: true })) {
+    const tracked = this.#own.pendingFor(uuid).filter(isAwaitedByStop)
+    const isTimed = this.#node.revisionOf(uuid) >= TIMED_REVISION
+    for (const message of this.#own.take(uuid, this.#now(), { withScopes: true, isTimed })) {
       this.#channel.send(uuid, message)
     }
-    if (isTracked) this.#node.trackSend(uuid, 'value')
-    if (isKept) this.#node.trackSend(uuid, 'kept')
+    if (tracked.length === 0) return
+
+    this.#node.trackSend(uuid, 'value')
+    if (tracked.some(outlivesNode)) this.#node.trackSend(uuid, 'kept')
+    if (this.#clockTimer === undefined) this.#planClock()
+  }
+
+  #planClock(): void {
+    const { clock } = this.#node
+    this.#clockTimer ??= clock.timer(() => {
+      this.sendClock()
+      this.#planClock()
+    })
+    this.#clockTimer.set(clock.now() + CLOCK_INTERVAL_MS)
+  }
+
+  /** Sends our time to the peers that have values of the program (values.md 7.3). */
+  sendClock(): void {
+    for (const { uuid } of this.#channel.peers()) {
+      if (this.#node.revisionOf(uuid) >= TIMED_REVISION && this.#own.keysAt(uuid).some(isOfProgram))
+        this.#channel.send(uuid, encodeClock(this.#now()))
+    }
+  }
+
+  #now(): number {
+    const { time } = this.#node
+    return time.now() + time.sleptMs
   }
 
   /**
@@ -425,7 +471,7 @@ export class Values {
    * expiry earlier.
    */
   #forget(changes: readonly ValueChange[]): void {
-    this.#timer.set(this.#theirs.pollTimeout())
+    this.#timer.set(this.#theirs.pollTimeout() - this.#node.time.sleptMs)
     this.#notify(changes)
   }
 
@@ -450,6 +496,7 @@ export function encodeOwnValue(key: string, value: unknown, dates: Path[] | unde
   }
 }
 
-function isKeptValue(key: string, keepMs: number): boolean {
-  return keepMs > 0 && isOfProgram(key)
+/** Peers forget a value without `keepMs` anyway, so a stop does not wait for its deletion. */
+export function isAwaitedByStop(entry: OwnEntry): boolean {
+  return isOfProgram(entry.key) && (entry.data !== undefined || entry.mayBeKept)
 }

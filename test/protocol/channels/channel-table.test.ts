@@ -253,3 +253,20 @@ t.test('a node that has not joined is in a channel with members (channels.md 2.7
   books[1].handleJoin(uuidOf(0), groupOfChannel('log'))
   t.same(heard.sort(), ['0 enter', '1 enter'])
 })
+
+t.test('a node learns the revision that a peer reads (channels.md 2.8)', async (t) => {
+  const books = [0, 1].map(
+    (index) =>
+      new ChannelBook(uuidOf(index), {
+        whisper: (_, content) => books[1 - index].handleWhisper(uuidOf(index), content),
+        event() {},
+      }),
+  )
+  t.equal(books[0].revisionOf('values', uuidOf(1)), 0)
+  books[0].open('values', [uuidOf(1)])
+  books[1].open('values', [uuidOf(0)], 3)
+  t.same(
+    [books[0].revisionOf('values', uuidOf(1)), books[1].revisionOf('values', uuidOf(0))],
+    [3, 0],
+  )
+})

@@ -524,7 +524,7 @@ t.test('after a block, each peer has to answer, or enter again (harmony.md 4.18)
   machine.say(-1, PING_OK)
   machine.say(-2, GOODBYE)
   machine.say(-3, helloOf(3), 1)
-  t.strictSame(awaited(), ['p3'])
+  t.strictSame(awaited(), [{ uuid: uuidOf(3), name: 'p3' }])
   machine.at(50)
   machine.up(4, uuidOf(3))
   t.strictSame(awaited(), [])
@@ -621,4 +621,42 @@ t.test('an exit loses no work before an answered message (harmony.md 6.11)', asy
   t.strictSame(seen(), [1, after.bytes - before.bytes])
   for (const position of [after, before]) harmony.lastDeliveries.handleRead(position)
   t.strictSame(seen(), [0, 0])
+})
+
+t.test('an exit returns the calls that never left (harmony.md 5.21)', async (t) => {
+  const machine = new Machine()
+  machine.enterLyre(1)
+  machine.lost(1)
+  for (const frames of [content('~lyre/lyre/calls', 'add'), content('plain'), []])
+    machine.harmony.whisper(uuidOf(1), frames, machine.now)
+  machine.harmony.handleMessage(-1, { ...GOODBYE, sequence: 2 }, machine.now)
+
+  const effects = Array.from({ length: 9 }, () => machine.harmony.pollEffect())
+  const index = effects.findIndex((effect) => effect?.type === 'unsent-calls')
+  t.same(effects[index].contents, [content('add')])
+  t.match(effects[index + 1], { type: 'exit', lost: 2 })
+})
+
+t.test('messages that have not reached their socket wait again (harmony.md 5.9)', async (t) => {
+  const machine = new Machine()
+  machine.enter(1)
+  const mailbox = machine.harmony.mailbox(1)
+  const unwritten = [
+    whisper('first'),
+    whisper('~lyre/scores', 'of the session'),
+    { type: 'shout', group: 'G', content: content('second') },
+    { type: 'shout', group: '~lyre/scores', content: [] },
+    PING,
+  ]
+  for (const command of unwritten) mailbox.push({ ...command, bytes: 0, referenceCount: 0 }, true)
+  while (mailbox.poll() !== undefined);
+  mailbox.push({ ...whisper('third'), bytes: 5, referenceCount: 0 })
+  mailbox.path = { isUnlimited: true, takeUnwritten: () => unwritten }
+
+  t.equal(mailbox.endSession(), 2)
+  mailbox.open()
+  t.same(
+    [mailbox.poll(), mailbox.poll(), mailbox.poll()].map((message) => message.content),
+    [content('first'), content('second'), content('third')],
+  )
 })

@@ -217,3 +217,20 @@ t.test('a caller announces receipts, and sends one for each echo (calls.md 9.1)'
   caller.handleMessage(BOB, { type: 'echo', id: 0 }, 1)
   t.same(up, [{ type: 'receipt', id: 0 }])
 })
+
+t.test('a call that never left goes to the next server, in time (calls.md 2.10)', async (t) => {
+  const { caller, up, call } = connect()
+  const [sent, early, late] = [call('sent', 0), call('early', 0), call('late', 0, 9_000)]
+  const held = call('held', 0, 2_000, true)
+  caller.handleSleep(5_000)
+  caller.handleServices(ADA, { services: ['door'], running: 0 }, 1)
+  up.length = 0
+  caller.handleUnsent(BOB, [early.id, late.id, 99])
+  caller.handleExit(BOB, 1)
+  caller.handleTimeout(1)
+  t.same(
+    [sent, early, late, held].map(({ aborted }) => aborted),
+    [true, true, false, true],
+  )
+  t.match(up, wholeList([{ type: 'call', method: 'late' }]))
+})

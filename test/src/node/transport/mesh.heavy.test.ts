@@ -93,6 +93,7 @@ class Tested {
         },
         mailbox: (connection) => this.mailboxes.get(connection),
         sessionWith: () => this.session,
+        checkTime: () => {},
         written: () => {
           this.writtenCount++
         },
