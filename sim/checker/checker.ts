@@ -126,7 +126,9 @@ export class Checker {
         messages.event(node, event)
         this.#logs.event(node)
         problems.event(node, event)
-        if (event.type === 'stop') limits.stop(node)
+        // Libraries get this event after the checker, and clear their timers only then.
+        if (event.type === 'stop')
+          void Promise.resolve(node).then((stopped) => limits.stop(stopped))
         nodes.event(node, event, event.type === 'enter' && sessions.isForged(node, event.peer))
       },
     })

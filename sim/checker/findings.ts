@@ -31,6 +31,8 @@ export type Invariant =
   | 'I29'
   | 'I30'
   | 'I31'
+  | 'I32'
+  | 'I33'
 
 /**
  * A record of the history as text. `cause` is the id of the record that caused it, or 0 if unknown.

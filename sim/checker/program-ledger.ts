@@ -1,10 +1,12 @@
 // Says which program has to get what, from the programs' own accounts of their work. The other
-// checks follow the nodes. This one knows only what a program does and is told. (I26 to I31)
+// checks follow the nodes. This one knows only what a program does and is told. (I26 to I33)
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import type { LyreEvent } from '../../src/node/events/events.ts'
 import type { Fault, SimulatedNode } from '../world/history.ts'
+import { AgeLedger } from './age-ledger.ts'
+import { CallLedger } from './call-ledger.ts'
 import type { Report } from './findings.ts'
 import type { RecentFaults } from './recent-faults.ts'
 import type { Conditions } from './session-checks.ts'
@@ -24,7 +26,7 @@ const BRIEF_STOP_MS = 2_000
 const TRAVEL_MS_MAX = 100
 
 /** A message of a program. */
-interface Sent {
+export interface Sent {
   readonly number: number
   /** The peers that the node has named as its recipients. */
   readonly recipients: readonly Uuid[]
@@ -64,6 +66,8 @@ export class ProgramAccount {
 /** The accounts of all programs of a run. */
 export class ProgramLedger {
   readonly values: ValueLedger
+  readonly ages: AgeLedger
+  readonly calls: CallLedger
   readonly #clock: { readonly now: number }
   readonly #recentFaults: RecentFaults
   readonly #conditions: Conditions
@@ -83,6 +87,10 @@ export class ProgramLedger {
     this.#conditions = conditions
     this.#report = report
     this.values = new ValueLedger(run.clock, report)
+    this.ages = new AgeLedger(run.clock, report)
+    const nodesOf = (uuid: Uuid): SimulatedNode[] =>
+      this.#accountsOf(uuid).map(({ simulated }) => simulated)
+    this.calls = new CallLedger({ ...run, travelMs: conditions.travelMs, nodesOf }, report)
   }
 
   open(node: SimulatedNode): ProgramAccount {
@@ -92,6 +100,8 @@ export class ProgramLedger {
   }
 
   handleFault(fault: Fault): void {
+    this.ages.handleFault(fault)
+    this.calls.handleFault(fault)
     if (fault.type !== 'crash' && fault.type !== 'move') return
     for (const account of this.#accounts) account.isCutShort ||= account.simulated === fault.node
     this.values.excuse(fault.node)
@@ -99,6 +109,7 @@ export class ProgramLedger {
 
   handleEvent(node: SimulatedNode, event: LyreEvent): void {
     if (this.#accounts.size === 0) return
+    this.ages.handleEvent(node, event)
     this.values.handleEvent(node, event, (uuid) =>
       [...this.#accounts].some(({ simulated }) => simulated.uuid === uuid && isRunning(simulated)),
     )
@@ -120,6 +131,22 @@ export class ProgramLedger {
       if (member.group !== group || recipients.includes(member.simulated.uuid)) continue
       const expected = `its first shout to reach each running member of ${group}`
       this.#report('I26', { node: sender, peer: member, expected, seen: 'it leaves one out' })
+    }
+  }
+
+  /** Checks the last message before a long block, once the sender has met its peers again. */
+  checkMessageBeforeBlock(sender: ProgramAccount, sent: Sent, sentAt: number): void {
+    const since = sentAt - AFTERMATH_MS
+    for (const uuid of sent.recipients) {
+      const [recipient, ...namesakes] = this.#accountsOf(uuid)
+      if (recipient === undefined || namesakes.length > 0 || this.#hasHandled(uuid, sent)) continue
+
+      const pair = [sender.simulated, recipient.simulated] as const
+      const isCalm = this.#recentFaults.hasOnly(pair, since, ['start', 'stop', 'crash', 'pause'])
+      const wasPaused = this.#recentFaults.wasPaused([recipient.simulated], since)
+      if (!isCalm || wasPaused || !pair.every(isRunning) || this.#conditions.isSlow) continue
+      const expected = 'the message from just before its block to arrive'
+      this.#report('I27', { node: sender, peer: recipient, expected, seen: 'it is missing' })
     }
   }
 
@@ -234,6 +261,8 @@ export class ProgramLedger {
     for (const account of this.#accounts) this.#checkMessages(account)
 
     this.#handled.clear()
+    this.ages.handleCalm()
+    this.calls.handleCalm()
     for (const account of this.#accounts) {
       account.sent = []
       account.lostCounts.clear()
@@ -260,13 +289,17 @@ export class ProgramLedger {
 
     for (const [uuid, missingCount] of missingCounts) {
       const lostCount = droppedCount + (sender.lostCounts.get(uuid) ?? 0)
-      const recipients = [...this.#accounts].filter(({ simulated }) => simulated.uuid === uuid)
+      const recipients = this.#accountsOf(uuid)
       // A node confirms a message before its program has handled it.
       if (missingCount <= lostCount || recipients.some(({ isCutShort }) => isCutShort)) continue
 
       const expected = `${missingCount} unhandled messages to be reported as lost`
       this.#report('I27', { node: sender, peer: recipients[0], expected, seen: `${lostCount}` })
     }
+  }
+
+  #accountsOf(uuid: Uuid): ProgramAccount[] {
+    return [...this.#accounts].filter(({ simulated }) => simulated.uuid === uuid)
   }
 
   #hasHandled(uuid: Uuid, { number }: Sent): boolean {

@@ -156,6 +156,17 @@ export class RecentFaults {
     return this.#listsOf(pair).some((list) => list.some(counts))
   }
 
+  /** Whether two nodes, and the network between them, had no other disturbances since `since`. */
+  hasOnly(
+    pair: readonly [SimulatedNode, SimulatedNode],
+    since: number,
+    kinds: readonly DisturbanceKind[],
+  ): boolean {
+    return this.#listsOf(pair)
+      .flat()
+      .every((disturbance) => effectEndOf(disturbance) < since || kinds.includes(disturbance.kind))
+  }
+
   /** How long two nodes could connect since `since`: the time without an outage between them. */
   reachableMs(pair: readonly [SimulatedNode, SimulatedNode], since: number): number {
     const outages = this.#listsOf(pair)

@@ -55,7 +55,7 @@ export const WORKLOADS: Readonly<Record<WorkloadName, string>> = {
   questions:
     'like book, but nodes also wait for all others with synced(), right after their start and later',
   obvious:
-    'small programs as the guide shows them: they start, listen, shout with drained(), set values and stop',
+    'small programs as the guide shows them: they start, listen, shout with drained(), set values, call and stop, or are killed and sleep',
 }
 
 /**

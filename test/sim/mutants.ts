@@ -9,6 +9,8 @@ import { Harmony } from '../../protocol/peers/harmony.ts'
 import { StalledSessions } from '../../protocol/peers/liveness/stalled-sessions.ts'
 import { Mailbox } from '../../protocol/peers/peer/mailbox.ts'
 import { Flow } from '../../protocol/peers/sending/flow.ts'
+import { Caller } from '../../protocol/services/caller.ts'
+import { Delays } from '../../protocol/values/delays.ts'
 import type { Invariant } from '../../sim/checker/findings.ts'
 import type { WorkloadName } from '../../sim/runs/workloads.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon-discovery.ts'
@@ -608,6 +610,24 @@ export const MUTANTS: readonly Mutant[] = [
     workload: 'obvious',
     make: () =>
       wrap(Lyre.prototype, 'beforeStop', (_, self: Lyre, [hook]) => self.onStop('flush', hook)),
+  },
+  {
+    name: 'fails the calls that never left',
+    breaks: ['I32'],
+    workload: 'obvious',
+    make: () => wrap(Caller.prototype, 'handleUnsent', () => {}),
+  },
+  {
+    name: 'leaves the wait of a value out of its age',
+    breaks: ['I33'],
+    workload: 'obvious',
+    make: () => wrap(Delays.prototype, 'measure', () => 0),
+  },
+  {
+    name: 'writes into dead connections after a block',
+    breaks: ['I27', 'I32'],
+    workload: 'obvious',
+    make: () => wrap(Mesh.prototype, 'withhold', () => {}),
   },
   {
     name: 'emits stop before it has stopped reading',

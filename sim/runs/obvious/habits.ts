@@ -48,6 +48,8 @@ export interface Habits {
   readonly hookMs: number | undefined
   /** A writer sends nothing but its log, and a viewer follows the logs of its peers. */
   readonly log: 'none' | 'writer' | 'viewer'
+  /** Whether it serves calls, or makes one several times a second. Default: neither. */
+  readonly calls?: 'serves' | { readonly pauseMs: number; readonly timeoutMs: number }
 }
 
 /**
@@ -84,6 +86,14 @@ export function drawHabits(random: Random, isBusy: boolean, bytesMax: number): H
   }
   if (habits.log !== 'writer') return habits
   return { ...habits, relay: 'none', bursts: [], keepMs: undefined, handlerMs: undefined }
+}
+
+/** Makes a program a server or a caller, which runs for long enough to meet an outage. */
+export function addCalls(habits: Habits, random: Random): Habits {
+  if (habits.log === 'writer') return habits
+  const caller = { pauseMs: random.between(200, 1_000), timeoutMs: random.pick([30_000, 60_000]) }
+  const calls = random.chance(0.5) ? 'serves' : caller
+  return { ...habits, calls, end: 'stop', restMs: random.below(120_000) }
 }
 
 /** Small limits, at which a few messages make a reader fall behind. */

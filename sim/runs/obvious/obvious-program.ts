@@ -6,15 +6,18 @@ import type { EventStream } from '../../../src/node/events/event-stream.ts'
 import { type ReceivedMessage, text } from '../../../src/node/events/events.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import { SIGNAL_STEPS } from '../../../src/node/node-internals.ts'
-import type { ProgramAccount, ProgramLedger } from '../../checker/program-ledger.ts'
+import type { ProgramAccount, ProgramLedger, Sent } from '../../checker/program-ledger.ts'
 import type { Simulation } from '../../simulation.ts'
 import { type Burst, GROUPS, type Habits } from './habits.ts'
 import { followState } from './late-view.ts'
+import { serveCounter, useCounter } from './obvious-calls.ts'
 
 /** A process that waits checks this often whether it may go on. */
 const POLL_MS = 100
 /** After a signal, a process ends this long after its stop. */
 const EXIT_MS = 2_000
+/** After a long block, a node has met its peers again within this time. */
+const REUNION_MS = 15_000
 
 /** What a program shares with the others of its run. */
 export interface Surroundings {
@@ -29,6 +32,7 @@ export class ObviousProgram {
   readonly #habits: Habits
   readonly #around: Surroundings
   readonly #account: ProgramAccount
+  readonly #call: ((isBesideSleep: boolean) => Promise<void>) | undefined
   #isListening = false
   /** Undefined from the event `stop` on, although the loop may still handle waiting messages. */
   #stream: EventStream | undefined
@@ -50,6 +54,11 @@ export class ObviousProgram {
     })
     if (habits.hookMs !== undefined) this.#addHook(habits.hookMs)
     if (habits.log === 'writer') lyre.logLevel = 'info'
+
+    const { calls } = habits
+    const { simulated } = this.#account
+    if (calls === 'serves') serveCounter(lyre, simulated, around.ledger.calls)
+    else if (calls) this.#call = useCounter(lyre, simulated, around.ledger.calls, calls.timeoutMs)
     if (habits.setUp === 'after') return
 
     this.#setUp()
@@ -61,23 +70,55 @@ export class ObviousProgram {
    * @returns whether the program has come to its `await lyre.stop()`.
    */
   async run(): Promise<boolean> {
-    const { bursts, lookMs, restMs, end } = this.#habits
+    const { bursts, calls, lookMs, restMs, end } = this.#habits
     this.#account.owedCount = 0
     this.#setUp()
     if (this.#habits.log === 'viewer') this.#viewLogs()
     this.#account.readyAt = this.#around.simulation.now
     if (lookMs !== undefined) void this.#sleep(lookMs).then(() => this.#look())
+    if (typeof calls === 'object') void this.#callOften(calls.pauseMs)
 
     for (const [index, burst] of bursts.entries()) {
       if (burst.pauseMs > 0) await this.#sleep(burst.pauseMs)
-      if (!this.#isActing) return false
+      if (!this.isActing) return false
       await this.#send(burst, index === 0)
     }
     if (end === 'signal') await this.#awaitBusyMoment(restMs)
     else if (restMs > 0) await this.#sleep(restMs)
-    if (this.#isActing) this.#around.ledger.checkStandstill(this.#account)
+    if (this.isActing) this.#around.ledger.checkStandstill(this.#account)
     this.#setValue()
-    return this.#isActing
+    return this.isActing
+  }
+
+  /**
+   * Sends in the turn in which the process begins to block or to sleep.
+   * @returns what the program does right afterwards.
+   */
+  beforePause(isLong: boolean): () => void {
+    if (this.#habits.calls === undefined) return () => {}
+    const { ledger, simulation } = this.#around
+    const sentAt = simulation.now
+    this.#setValue()
+    void this.#call?.(isLong)
+    void this.#shout(0, NO_BYTES)
+    const sent = this.#account.sent.at(-1) as Sent
+
+    return () => {
+      if (!this.isActing) return
+      this.#setValue()
+      void this.#call?.(isLong)
+      if (!isLong) return
+      void this.#sleep(REUNION_MS).then(() => {
+        if (this.isActing) ledger.checkMessageBeforeBlock(this.#account, sent, sentAt)
+      })
+    }
+  }
+
+  async #callOften(pauseMs: number): Promise<void> {
+    while (this.isActing) {
+      void this.#call?.(false)
+      await this.#sleep(pauseMs)
+    }
   }
 
   /** Runs the stop that follows run(). */
@@ -144,7 +185,7 @@ export class ObviousProgram {
     while (this.#around.simulation.now < endAt && !this.#stream?.length)
   }
 
-  get #isActing(): boolean {
+  get isActing(): boolean {
     const isRunning = this.#account.simulated.state === 'running' && this.#lyre.state === 'started'
     return isRunning && this.#around.isActing()
   }
@@ -203,7 +244,7 @@ export class ObviousProgram {
   }
 
   #look(): void {
-    if (this.#hasLooked || !this.#isActing) return
+    if (this.#hasLooked || !this.isActing) return
     this.#hasLooked = true
 
     const { ledger } = this.#around
@@ -218,7 +259,7 @@ export class ObviousProgram {
     this.#note(message)
 
     const [, [hopCount = 0] = [], load = NO_BYTES] = message.content
-    if (relay === 'none' || hopCount === 0 || !this.#isActing) return
+    if (relay === 'none' || hopCount === 0 || !this.isActing) return
     this.#account.awaited = relay === 'audience' ? this.#members : [message.peer.uuid]
     if (relay === 'audience') await this.#shout(hopCount - 1, load)
     else await this.#answer(message.peer.uuid, hopCount - 1, load)
@@ -259,7 +300,7 @@ export class ObviousProgram {
     const { audience, hopCount } = this.#habits
 
     if (isFirst) ledger.checkFirstShout(this.#account, audience, this.#members)
-    for (let index = 0; index < count && this.#isActing; index++)
+    for (let index = 0; index < count && this.isActing; index++)
       await this.#shout(hopCount, new Uint8Array(bytes))
     this.#setValue()
   }
@@ -268,11 +309,12 @@ export class ObviousProgram {
     const lyre = this.#lyre
     const { ledger } = this.#around
     const { keepMs } = this.#habits
-    if (keepMs === undefined || !this.#isActing) return
+    if (keepMs === undefined || !this.isActing) return
 
     const isAwaited = keepMs > 0 && !this.#account.isCutShort
     const peers = isAwaited ? lyre.peers().map(({ uuid }) => uuid) : []
     const value = ledger.values.addValue(this.#account.simulated, peers, ledger.readersAmong(peers))
+    ledger.ages.addValue(value)
     lyre.set('level', value, { keepMs })
   }
 

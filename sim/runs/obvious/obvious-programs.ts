@@ -7,8 +7,9 @@ import type { ProgramLedger } from '../../checker/program-ledger.ts'
 import type { Random } from '../../world/random.ts'
 import type { NodeSlot, RunNodes } from '../run-nodes.ts'
 import type { Workload } from '../workload.ts'
-import { drawHabits, drawLimits } from './habits.ts'
+import { addCalls, drawHabits, drawLimits } from './habits.ts'
 import { ObviousProgram } from './obvious-program.ts'
+import { Outages } from './outages.ts'
 
 /** The longest time between two attempts to start a program on a free machine. */
 const GAP_MS_MAX = 1_500
@@ -22,6 +23,9 @@ export class ObviousPrograms implements Workload {
   readonly #random: Random
   /** Whether the readers of this run often fall behind. */
   readonly #isBusy: boolean
+  /** Undefined unless the programs of this run make calls, and are killed and paused. */
+  readonly #outageRandom: Random | undefined
+  #outages: Outages | undefined
   readonly #bytesMax: number
   readonly #ledger: () => ProgramLedger
   readonly #programs = new WeakMap<Lyre, ObviousProgram>()
@@ -34,6 +38,8 @@ export class ObviousPrograms implements Workload {
     this.#bytesMax = windowBytes
     this.#random = random
     this.#isBusy = random.chance(0.4)
+    const outageRandom = random.fork('outages')
+    this.#outageRandom = !this.#isBusy && outageRandom.chance(0.5) ? outageRandom : undefined
     this.#ledger = ledger
   }
 
@@ -49,7 +55,8 @@ export class ObviousPrograms implements Workload {
     // The first node of each slot is replaced before it starts.
     if (this.#runNodes === undefined) return
 
-    const habits = drawHabits(this.#random, this.#isBusy, this.#bytesMax)
+    const drawn = drawHabits(this.#random, this.#isBusy, this.#bytesMax)
+    const habits = this.#outageRandom === undefined ? drawn : addCalls(drawn, this.#outageRandom)
     const program = new ObviousProgram(lyre, habits, {
       simulation: this.#runNodes.simulation,
       ledger: this.#ledger(),
@@ -71,11 +78,14 @@ export class ObviousPrograms implements Workload {
     // These programs have stayed for the calm.
     for (const slot of runNodes.awake) runNodes.stop(slot)
     this.#startNext(runNodes)
+    const random = this.#outageRandom
+    this.#outages = random && new Outages(random, runNodes, ({ lyre }) => this.#programs.get(lyre))
   }
 
   end(): void {
     this.#cancelStart?.()
     this.#cancelStart = undefined
+    this.#outages?.end()
   }
 
   #startNext(runNodes: RunNodes): void {
