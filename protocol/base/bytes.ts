@@ -8,7 +8,7 @@ import { WireError, type WireErrorCode } from './errors.ts'
 export type Uuid = string
 
 /** An empty array that all code shares. */
-export const NO_BYTES: Uint8Array = new Uint8Array(0)
+export const NO_BYTES: Uint8Array = /* @__PURE__ */ new Uint8Array(0)
 
 const encoder = new TextEncoder()
 // Keep a byte order mark: without it, two different group names would become equal.
@@ -133,7 +133,7 @@ export function cut(text: string, bytesMax: number): string {
 // hashed for each map lookup, while the cached one already has its hash. This saves half a
 // microsecond and 300 bytes of garbage for each JOIN.
 const TEXTS = 256
-const texts: string[] = new Array(TEXTS).fill('')
+const texts: string[] = /* @__PURE__ */ new Array(TEXTS).fill('')
 
 /** The interned string for these bytes. Undefined if they are not short ASCII. */
 function internedText(octets: Uint8Array, start: number, size: number): string | undefined {

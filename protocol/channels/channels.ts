@@ -19,8 +19,8 @@ const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
 
 /** The channel that a collector of logs opens. */
 export const LOG_CHANNEL = 'lyre/log'
-const LOG_MARK = utf8(PREFIX + LOG_CHANNEL)
-const CALLS_MARK = /* @__PURE__ */ utf8(`${PREFIX}lyre/calls`)
+const LOG_MARK = /* @__PURE__ */ utf8(/* @__PURE__ */ groupOfChannel(LOG_CHANNEL))
+const CALLS_MARK = /* @__PURE__ */ utf8(/* @__PURE__ */ groupOfChannel('lyre/calls'))
 
 /**
  * The group to which member-list requests and replies are sent (members.md). No node can join it:

@@ -113,7 +113,7 @@ const NO_CONTENT: Frames = []
  * Shared by all nodes without headers, because each object without a prototype takes more than a
  * hundred bytes.
  */
-export const NO_HEADERS: Headers = Object.freeze(Object.create(null))
+export const NO_HEADERS: Headers = /* @__PURE__ */ Object.freeze(Object.create(null))
 /**
  * Shared by all messages, so that a small message allocates nothing else. The PURE annotations let
  * a bundler leave these writers out of browser bundles that do not use them.

@@ -5,6 +5,8 @@ import { buildSync } from 'esbuild'
 import { licencesOf } from './inlined.mjs'
 
 const BROWSERS = ['chrome108', 'firefox112', 'safari16']
+/** The usual entry is CommonJS, for which esbuild would add its helpers to each bundle. */
+const ES_MODULES = { eventemitter3: './node_modules/eventemitter3/dist/eventemitter3.esm.js' }
 /** `lyre dev` writes them for its programs. In this module, they survive a bundler too. */
 const DEV_SCRIPTS = ['preload.cjs', 'resolve.cjs', 'python/sitecustomize.py']
 
@@ -60,6 +62,7 @@ function buildPage() {
       write: false,
       metafile: true,
       target: BROWSERS,
+      alias: ES_MODULES,
       // A browser always reads a module as UTF-8, so its characters need no escapes.
       charset: options.format === 'esm' ? 'utf8' : 'ascii',
       ...options,
