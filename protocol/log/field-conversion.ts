@@ -1,7 +1,7 @@
 // Converts any value of a program to a tree that JSON can hold: literals, strings, and branches
 // with more parts. It reads lazily, so a huge value costs little. It never throws, whatever the
 // getters and proxies of the program do.
-// Spec: log.md 4.4, and 5.10 to 5.12.
+// Spec: log.md 4.4, and 5.10 to 5.13.
 
 import { fromUtf8 } from '../base/bytes.ts'
 import { hasMachinery, hasStackTrace } from '../base/machinery.ts'
@@ -34,7 +34,7 @@ export type Part = string | number | boolean | null | Branch
 /** Replaces the secrets in a text. */
 export interface Hide {
   (text: string): string
-  /** Returns a mask in place of the value of a field with a credential (log.md 5.11). */
+  /** Returns the value of a field without its credentials, or undefined to leave the field out. */
   readonly field?: (key: string, value: unknown) => unknown
   /** The same for an item of a list, which may follow the name of its header. */
   readonly item?: (previous: unknown, value: unknown) => unknown
@@ -197,7 +197,8 @@ function contentsOfError(error: Error, hide: Hide | undefined): Contents {
   const entries = all.filter(isDetail)
   const count = ERROR_KEYS.length + keys.length - (all.length - entries.length)
 
-  const summary = attempt(() => `${error.name}: ${error.message} ${ELLIPSIS}`) as string
+  const whole = attempt(() => `${error.name}: ${error.message} ${ELLIPSIS}`) as string
+  const summary = (hide?.field?.('message', whole) ?? whole) as string
   return objectOf(entries, count, hide?.(summary) ?? summary, hide)
 }
 
@@ -216,9 +217,9 @@ function objectOf(
   hide: Hide | undefined,
 ): Contents {
   const entries = all
+    .map(([key, value]): Entry => [key, hide?.field ? hide.field(key, value) : value])
     .filter(([, value]) => value !== undefined)
-    .map(([given, plain]): Entry => {
-      const value = hide?.field ? hide.field(given, plain) : plain
+    .map(([given, value]): Entry => {
       const key = hide?.(given) ?? given
       return [key.length > KEY_LENGTH_MAX ? key.slice(0, KEY_LENGTH_MAX) + ELLIPSIS : key, value]
     })

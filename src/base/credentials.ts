@@ -1,11 +1,11 @@
 // Masks credentials in their well-known places: the values of fields with the usual names, also
-// where a text has such a field, the password of a URL, and in an error also its query.
-// Spec: log.md 5.11.
+// where a text has such a field, the password of a URL, and the further places in an error.
+// Spec: log.md 5.11 to 5.13.
 
 import { NodeRegistry } from './node-registry.ts'
 import { endsInSecretWord } from './secret-names.ts'
 import { isOwnSecretName } from './secret-redaction.ts'
-import { replaceQueryValues } from './url-queries.ts'
+import { replacePathTokens, replaceQueryValues } from './url-secrets.ts'
 
 export const MASK = '[hidden]'
 
@@ -144,8 +144,18 @@ export class Credentials {
     return searches.reduce((rest, search) => this.#maskForm(rest, search), masked)
   }
 
-  /** Like maskText(), and also masks the values in the query of a URL. */
+  /**
+   * For a message or a stack. Like maskErrorDetail(), and also masks the tokens in a URL's path.
+   */
   maskErrorText(text: string): string {
+    return replacePathTokens(this.maskErrorDetail(text), MASK)
+  }
+
+  /**
+   * For the other texts of an error, in which a path may be an address that its reader needs. Like
+   * maskText(), and also masks the values in the query of a URL.
+   */
+  maskErrorDetail(text: string): string {
     return replaceQueryValues(this.maskText(text), (name, value) =>
       this.#readable.has(plainName(name)) ? value : maskOf(value),
     )

@@ -47,7 +47,6 @@ const VALUE_LENGTH_MIN = 6
 export const SECRETS_VARIABLE = 'LYRE_SECRETS'
 /** How many values of one variable are hidden, because a program may renew a token each hour. */
 const VALUES_MAX = 4
-const GUESSED_LENGTH_MIN = 8
 /**
  * An absolute path, one that begins with `.` or `~`, or a relative one to a file with an ending.
  */
@@ -130,7 +129,13 @@ class OwnSecrets {
 
 /** A secret in base64 can begin with a slash, too. */
 function maybeSecret(value: string): boolean {
-  return value.length >= GUESSED_LENGTH_MIN && (!PATH.test(value) || isRandom(value))
+  if (value.length < VALUE_LENGTH_MIN || isShortAndPlain(value.trim())) return false
+  return !PATH.test(value) || isRandom(value)
+}
+
+/** Ordinary text has such words and numbers too. A mask would garble it, and reveal the secret. */
+function isShortAndPlain(value: string): boolean {
+  return /^(?:\p{Ll}{0,7}|\d{0,7})$/u.test(value)
 }
 
 /** Whether a value is the `$NAME` that has replaced a secret of this process. */

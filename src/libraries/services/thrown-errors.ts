@@ -16,7 +16,13 @@ import {
 } from '../../../protocol/base/plain-data.ts'
 import { fromExactData, toExactData } from '../../../protocol/base/tagged-json.ts'
 import { THROWN_BYTES_MAX } from '../../../protocol/services/calls.ts'
-import { Credentials, rereadOwnSecrets, withoutKnownSecrets } from '../kit.ts'
+import {
+  Credentials,
+  isMessageKey,
+  rereadOwnSecrets,
+  withoutKnownSecrets,
+  withoutStatement,
+} from '../kit.ts'
 
 const DEPTH_MAX = 16
 /** About what a value takes in addition to its text. */
@@ -28,14 +34,15 @@ const UNLISTED_KEYS = ['name', 'message', 'code', 'cause', 'errors', 'issues']
 const LEFT_OUT = Symbol('left out')
 
 /** A text of an error, as it may leave the process. Call rereadOwnSecrets() first. */
-export function cleanText(text: string, credentials: Credentials): string {
-  return credentials.maskErrorText(withoutKnownSecrets(text.replace(STACK_LINE, '')))
+export function cleanText(text: string, credentials: Credentials, isMessage = true): string {
+  const hidden = withoutKnownSecrets(text.replace(STACK_LINE, ''))
+  return isMessage ? credentials.maskErrorText(hidden) : credentials.maskErrorDetail(hidden)
 }
 
 /** A copy of what can be sent. Undefined if that is nothing. */
 export function cleanThrown(thrown: unknown, credentials: Credentials): unknown {
   rereadOwnSecrets()
-  const cleaned = new Cleaner(credentials).clean(() => thrown)
+  const cleaned = new Cleaner(credentials).clean(() => thrown, true)
   return cleaned === LEFT_OUT ? undefined : cleaned
 }
 
@@ -72,11 +79,13 @@ class Cleaner {
   }
 
   /** @param read a getter, toJSON() and a Proxy may all throw. */
-  clean(read: () => unknown): unknown {
+  clean(read: () => unknown, isMessage = false): unknown {
     const depth = this.#ancestors.length
     try {
       const value = read()
-      if (typeof value === 'string') return this.#leaf(cleanText(value, this.#credentials))
+      if (value === LEFT_OUT) return value
+      if (typeof value === 'string')
+        return this.#leaf(cleanText(value, this.#credentials, isMessage))
       if (!isObject(value)) return this.#leaf(value)
       if (depth >= DEPTH_MAX || this.#ancestors.includes(value)) return LEFT_OUT
       this.#spend(0)
@@ -109,7 +118,7 @@ class Cleaner {
     const text = fromUtf8(bytes)
     const hidden = withoutKnownSecrets(text)
     // Binary data can look like a query by chance.
-    const masked = text.includes('\ufffd') ? hidden : this.#credentials.maskErrorText(hidden)
+    const masked = text.includes('\ufffd') ? hidden : this.#credentials.maskErrorDetail(hidden)
     // A Buffer stays a Buffer.
     return masked === text ? bytes : (bytes.constructor as typeof Uint8Array).from(utf8(masked))
   }
@@ -127,9 +136,10 @@ class Cleaner {
       const field = this.clean(() => {
         this.#spend(utf8(JSON.stringify(key)).length)
         const given: unknown = Reflect.get(value, key)
-        if (hasMachinery(given)) throw new TypeError('the field is no detail of the error')
-        return this.#credentials.maskField(key, given)
-      })
+        const detail = withoutStatement(key, given)
+        const isLeftOut = hasMachinery(given) || (detail === undefined && given !== undefined)
+        return isLeftOut ? LEFT_OUT : this.#credentials.maskField(key, detail)
+      }, isMessageKey(key))
       if (field !== LEFT_OUT) defineField(copy, key, field)
     }
     return copy

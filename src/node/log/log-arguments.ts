@@ -2,11 +2,11 @@
 // console, pino and winston, so no argument is refused.
 
 import { isNonArrayObject } from '../../../protocol/base/plain-data.ts'
-import type { Hide } from '../../../protocol/log/field-conversion.ts'
 import { convertedJsonFor } from '../../../protocol/log/fields.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
 import { withoutKnownSecrets } from '../../base/secret-redaction.ts'
 import { levelOf } from './foreign-levels.ts'
+import type { Hider } from './record-secrets.ts'
 
 /** The placeholders of strings and numbers. */
 const WORD_PLACE = /%[sdif]/g
@@ -25,7 +25,11 @@ export interface OwnText {
  * @param values the arguments after the level.
  * @param hide hides the secrets of the arguments that become text.
  */
-export function readLogArguments(given: unknown, values: readonly unknown[], hide?: Hide): OwnText {
+export function readLogArguments(
+  given: unknown,
+  values: readonly unknown[],
+  hide?: Hider,
+): OwnText {
   const isOwnLevel = typeof given === 'string' && Object.hasOwn(LOG_LEVELS, given)
   const level = isOwnLevel ? (given as LogLevel) : levelOf(given)
   const [text, fields] = values
@@ -70,7 +74,7 @@ export function messageOf(error: unknown): string {
  */
 function partsOf(
   values: readonly unknown[],
-  hide: Hide | undefined,
+  hide: Hider | undefined,
   ...added: LogFields[]
 ): Omit<OwnText, 'level'> {
   const given = values.filter((value, index) => index === 0 || value !== undefined)
@@ -172,7 +176,7 @@ function offsetsOf(place: RegExp, text: string): number[] {
 }
 
 /** All arguments in their order. As in pino, objects may stand before the text. */
-function consoleTextOf(values: readonly unknown[], hide: Hide | undefined): string {
+function consoleTextOf(values: readonly unknown[], hide: Hider | undefined): string {
   const words = values.map((value) => unquotedWordsOf(value, hide))
   const formatIndex = values.findIndex((value) => !becomesFields(value))
   if (typeof values[formatIndex] !== 'string') return words.join(' ')
@@ -193,14 +197,14 @@ function consoleTextOf(values: readonly unknown[], hide: Hide | undefined): stri
 }
 
 /** JSON puts a Date or a URL in quotes, and console does not. */
-function unquotedWordsOf(value: unknown, hide: Hide | undefined): string {
+function unquotedWordsOf(value: unknown, hide: Hider | undefined): string {
   const words = wordsOf(value, hide)
   return becomesFields(value) && words.startsWith('"') ? JSON.parse(words) : words
 }
 
 /** It hides secrets early, because a cut or a filled placeholder would leave a part of one. */
-function wordsOf(value: unknown, hide?: Hide): string {
-  if (isError(value)) return (hide?.forError?.() ?? withoutKnownSecrets)(messageOf(value))
+function wordsOf(value: unknown, hide?: Hider): string {
+  if (isError(value)) return (hide?.forError?.().message ?? withoutKnownSecrets)(messageOf(value))
   if (typeof value !== 'object' || value === null) {
     // Credentials are masked in the whole text, or the `%s` of `?token=%s` would be taken for one.
     return withoutKnownSecrets(messageOf(value))

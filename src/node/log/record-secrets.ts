@@ -1,12 +1,14 @@
 // Hides credentials and the values of the program's secrets in a record, because each member can
 // read the log.
-// Spec: log.md 5.10 and 5.11.
+// Spec: log.md 5.10 to 5.13.
 
 import type { Hide } from '../../../protocol/log/field-conversion.ts'
 import { convertedJsonFor, type LogFields } from '../../../protocol/log/fields.ts'
 import { plainJsonOf } from '../../../protocol/log/plain-fields.ts'
 import { type Credentials, MASK } from '../../base/credentials.ts'
+import { isMessageKey, withoutStatement } from '../../base/error-fields.ts'
 import { rereadOwnSecrets, withoutKnownSecrets } from '../../base/secret-redaction.ts'
+import { hasHttpUrl } from '../../base/url-secrets.ts'
 import { withoutColours } from './foreign-levels.ts'
 
 /** A line that has only strings, of a list or of a long text as Node.js prints them. */
@@ -19,8 +21,12 @@ interface Content {
   readonly json: string | undefined
 }
 
+type HideText = (text: string) => string
+
 export interface Hider extends Required<Pick<Hide, 'field' | 'item'>> {
   (text: string): string
+  /** The strictest rules, for the message of an error and for a text that may quote one. */
+  readonly message: HideText
   /** Absent if these already are the rules for an error. */
   readonly forError?: (() => Hider) | undefined
 }
@@ -40,26 +46,36 @@ export function hiderOf(credentials: Credentials, reread = rereadOwnSecrets): Hi
   }
   const item = (previous: unknown, value: unknown): unknown =>
     typeof previous === 'string' && credentials.isHeader(previous) ? field(previous, value) : value
-  const hiderWith = (mask: (text: string) => string): Hider => {
-    const text = (given: string): string => {
-      const coloured = withoutKnownSecrets(given)
-      // Colours stand between a name and its value, so a text with a credential loses them.
-      const plain = withoutColours(coloured)
-      const masked = mask(plain)
-      return masked === plain ? coloured : masked
-    }
-    return Object.assign(text, { field, item })
-  }
 
-  const inErrors = hiderWith((text) => credentials.maskErrorText(text))
+  const message = textHiderOf((text) => credentials.maskErrorText(text))
+  const fieldOfError = (key: string, value: unknown): unknown => {
+    // Each string also passes the rules for details, which suffice for a message without a URL.
+    const needsMore = typeof value === 'string' && isMessageKey(key) && hasHttpUrl(value)
+    return needsMore ? message(value) : field(key, withoutStatement(key, value))
+  }
+  const inErrors = Object.assign(
+    textHiderOf((text) => credentials.maskErrorDetail(text)),
+    { field: fieldOfError, item, message },
+  )
   const forError = (): Hider => {
     reread()
     return inErrors
   }
+
   return Object.assign(
-    hiderWith((text) => credentials.maskText(text)),
-    { forError },
+    textHiderOf((text) => credentials.maskText(text)),
+    { field, item, message, forError },
   )
+}
+
+function textHiderOf(mask: HideText): HideText {
+  return (given) => {
+    const coloured = withoutKnownSecrets(given)
+    // Colours stand between a name and its value, so a text with a credential loses them.
+    const plain = withoutColours(coloured)
+    const masked = mask(plain)
+    return masked === plain ? coloured : masked
+  }
 }
 
 /**
@@ -82,28 +98,28 @@ export function continuationHider(credentials: Credentials): (line: string) => s
   }
 }
 
-/** Returns the content with `$NAME` or a mask in place of each secret. The record is unchanged. */
-export function withoutSecrets(record: Partial<Content>, hide: Hider): Content {
+/**
+ * Returns the content with `$NAME` or a mask in place of each secret. The record is unchanged.
+ * @param isFailure whether its text counts as the message of an error.
+ */
+export function withoutSecrets(record: Partial<Content>, hide: Hider, isFailure = false): Content {
   const { text = '', fields } = record
+  let hideText = isFailure ? hide.message : hide
   const plainJson = fields && plainJsonOf(fields, hide)
-  if (!fields || plainJson !== undefined) return { text: hide(text), fields, json: plainJson }
+  if (!fields || plainJson !== undefined) return { text: hideText(text), fields, json: plainJson }
 
   let hasSecret = false
-  let hideText = hide
-  const noted = <Value>(given: Value, hidden: Value): Value => {
-    hasSecret ||= !Object.is(given, hidden)
-    return hidden
-  }
   const noting = (rules: Hider): Hide => {
     const { field, item, forError } = rules
-    const hideAndNote = (given: string): string => {
-      const hidden = noted(given, rules(given))
-      const isOfError = rules !== hide && hidden !== given
+    const noted = <Value>(given: Value, hidden: Value): Value => {
+      if (Object.is(given, hidden)) return hidden
+      hasSecret = true
+      const isOfError = rules !== hide && typeof given === 'string'
       // The text may quote the message of an error in the fields, or be part of its stack.
-      if (isOfError && (text.includes(given) || given.includes(text))) hideText = rules
+      if (isOfError && (text.includes(given) || given.includes(text))) hideText = hide.message
       return hidden
     }
-    return Object.assign(hideAndNote, {
+    return Object.assign((given: string) => noted(given, rules(given)), {
       field: (key: string, value: unknown) => noted(value, field(key, value)),
       item: (previous: unknown, value: unknown) => noted(value, item(previous, value)),
       forError: forError && (() => noting(forError())),

@@ -45,7 +45,7 @@ interface Author {
   readonly readable?: readonly string[]
 }
 
-/** How often records that are no errors look for new secret variables. */
+/** How often records that are no errors or warnings look for new secret variables. */
 const REREAD_MS = 1_000
 
 /** The name of the diagnostics channel for each event. */
@@ -90,7 +90,9 @@ export class Recorder {
 
     const { peer, group = '' } = details
     this.#hasReread = false
-    const { text, fields, json } = withoutSecrets(details, this.#hiderFor(level, event))
+    const isFailure = level === 'error' || level === 'warning'
+    const hide = this.#hiderFor(event, isFailure)
+    const { text, fields, json } = withoutSecrets(details, hide, isFailure)
     if (isRecorded) {
       this.hasImportant ||= level === 'error' || event === 'text'
       this.outlets?.log({
@@ -111,13 +113,13 @@ export class Recorder {
     this.#host.channels.publish(channel, observation)
   }
 
-  #hiderFor(level: LogLevel, event: LogEventName): Hider {
+  #hiderFor(event: LogEventName, isFailure: boolean): Hider {
     const hide = this.#hideInRecord
     // These records quote the errors of the program.
     if (event === 'warning' || event === 'crash') return hide.forError?.() ?? hide
 
     const now = this.#host.clock.now()
-    if (level === 'error' || now >= this.#rereadAt) {
+    if (isFailure || now >= this.#rereadAt) {
       this.#rereadAt = now + REREAD_MS
       this.#reread()
     }

@@ -29,3 +29,20 @@ t.test('a credential is masked by its key, at any depth (log.md 5.11)', async (t
     tokenCount: 2,
   })
 })
+
+t.test(
+  'the rules can leave a field out, and reach the summary of an error (log.md 5.13)',
+  async (t) => {
+    const replaced = new Map([
+      ['sql', undefined],
+      ['message', '[hidden]'],
+    ])
+    const field = (key, value) => (replaced.has(key) ? replaced.get(key) : value)
+    const mask = Object.assign((text) => text, { field })
+    const error = Object.assign(new Error(SECRET), { stack: undefined, sql: SECRET })
+    t.strictSame(JSON.parse(convertedJsonFor({ error, deep: [[[[[[[error]]]]]]] }, mask)), {
+      error: { name: 'Error', message: '[hidden]' },
+      deep: [[[[[[['[hidden]']]]]]]],
+    })
+  },
+)

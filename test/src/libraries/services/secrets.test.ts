@@ -1,9 +1,11 @@
 /** A secret that LYRE_SECRETS names does not leave its process in the error of a handler. */
 
 import t, { type Test } from 'tap'
+import { Credentials } from '../../../../src/base/credentials.ts'
 import { hideOwnSecrets } from '../../../../src/base/secret-redaction.ts'
 import { describeError } from '../../../../src/libraries/services/errors.ts'
 import { CallError, defineService, serve, use } from '../../../../src/libraries/services/index.ts'
+import { cleanThrown } from '../../../../src/libraries/services/thrown-errors.ts'
 import { Warnings } from '../../../../src/node/warnings/warnings.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
@@ -85,6 +87,27 @@ t.test('the bytes in an error lose the secret, and binary data stays whole', asy
   t.equal(String(cause.output[1]), 'cannot read http://pi/?key=[hidden] with $PASSWORD')
   t.strictSame(cause.latin, new TextEncoder().encode('\ufffd $PASSWORD'))
   t.strictSame(cause.frame, frame)
+})
+
+t.test('a caller gets no token of a message, and gets the address in a field', async (t) => {
+  const url = 'http://pi/Made-up-token-007'
+  const masked = 'http://pi/[hidden]'
+  const error = Object.assign(new Error(url, { cause: url }), { url, inner: new Error(url) })
+  const copy = cleanThrown(error, new Credentials())
+  t.equal(describeError(error).text, masked)
+  t.strictSame([copy.message, copy.cause, copy.inner.message], [masked, masked, masked])
+  t.equal(copy.url, url)
+  t.equal(cleanThrown(url, new Credentials()), masked)
+})
+
+t.test('a caller gets an error without the values of its statement', async (t) => {
+  const fields = { sql: 'SET 1', command: { name: 'auth', args: ['made-up'] }, args: [1] }
+  const rest = { command: { name: 'auth' }, args: [1] }
+  const cleaned = (thrown) => ({ ...cleanThrown(thrown, new Credentials()) })
+  const error = Object.assign(new Error('refused'), fields)
+  t.strictSame(cleaned(error), { name: 'Error', message: 'refused', ...rest })
+  t.strictSame(cleaned(fields), rest)
+  t.strictSame(cleaned({ command: 'reboot' }), { command: 'reboot' })
 })
 
 t.test('an error hides a variable that the program has just loaded', async (t) => {

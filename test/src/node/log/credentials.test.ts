@@ -1,4 +1,4 @@
-/** Credentials stay out of records and problems (log.md 5.10 and 5.11). */
+/** Credentials stay out of records and problems (log.md 5.10 to 5.13). */
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { inspect } from 'node:util'
@@ -12,16 +12,18 @@ import { Problems } from '../../../../src/node/warnings/problems.ts'
 const create = (log = {}) => createLyre({ interface: '127.0.0.1', log })
 
 /** The text and the fields that a call of log() gives. */
-function recordOf(lyre, ...values) {
+function recordAt(level, lyre, ...values) {
   let record = ''
   const take = ({ text, fields }) => {
     record = `${text} ${jsonFor(fields)}`
   }
   subscribe('lyre:text', take)
-  lyre.log('error', ...values)
+  lyre.log(level, ...values)
   unsubscribe('lyre:text', take)
   return record
 }
+
+const recordOf = (lyre, ...values) => recordAt('info', lyre, ...values)
 
 t.test(
   'the credentials in the error of an HTTP client are masked, and the rest stays',
@@ -154,19 +156,80 @@ t.test('the text of an error loses the values of each query, and nothing else', 
   }
 })
 
-t.test('a record masks the query of an error wherever it quotes that error', async (t) => {
-  const error = new Error('GET http://pi/?appid=LEAK failed')
-  const { message, stack } = error
-  for (const values of [
-    [error],
-    ['both failed', new Error('other'), error],
-    [`no weather: ${message}`, { error }],
-    [message, { err: { message, stack } }],
-    [message, { stack }],
+const TOKEN = 'LEAK-made-up-007'
+
+t.test('the message of an error loses the tokens in the path of an HTTP URL', async (t) => {
+  for (const text of [
+    'POST https://chat.example/*/sendMessage failed',
+    'no answer from HTTP://pi:8080/hooks/T01/*/*.',
+    '{"url":"http://pi/*"}, (http://pi/*), <http://pi/*>, [http://pi/*] and `http://pi/*#top`',
+    "cannot post to 'http://pi/*': 502, nor to \x1b[4mhttp://pi/*\x1b[0m",
+    '    at http://pi/*/main.js:3:4',
   ]) {
-    t.notMatch(recordOf(create(), ...values), 'LEAK')
+    const masked = text.replaceAll('*', '[hidden]')
+    for (const token of [TOKEN, `bot123:${TOKEN}`, `bot123%3A${TOKEN}`, `a.b.${TOKEN}`, '[hidden]'])
+      t.equal(new Credentials().maskErrorText(text.replaceAll('*', token)), masked)
   }
-  t.match(recordOf(create(), 'GET /list?page=2 failed', { error }), '?page=2')
+})
+
+t.test('ids, words, files and other addresses are no tokens', async (t) => {
+  for (const text of [
+    `http://pi/${TOKEN.slice(1)}.`,
+    'http://pi/orders/3f2b8c1e-7d4a-4e9b-a6c5-0b1d2e3f4a5b/01ARZ3NDEKTSV4RRFFQ69G5FAV',
+    'http://pi/getChatAdministrators/M%C3%BCnchen-Hauptbahnhof',
+    `http://pi/${TOKEN}.JPG, and at http://pi/index-${TOKEN}.js:3:4`,
+    `http://${TOKEN}/a#/${TOKEN} file:///tmp/${TOKEN}/main /tmp/${TOKEN}`,
+  ]) {
+    t.equal(new Credentials().maskErrorText(text), text)
+  }
+})
+
+t.test('a record masks the URL of an error wherever it quotes that error', async (t) => {
+  for (const url of ['http://pi/?appid=LEAK', `http://pi/${TOKEN}/send`]) {
+    const error = new Error(`GET ${url} failed`)
+    const { message, stack } = error
+    for (const values of [
+      [error],
+      ['both failed', new Error('other'), error],
+      [new Error('no weather', { cause: message })],
+      [`no weather: ${message}`, { error }],
+      [message, { err: { message, stack } }],
+      [message, { stack }],
+      ['deep', { all: [[[[[[[error]]]]]]] }],
+    ]) {
+      t.notMatch(recordOf(create(), ...values), 'LEAK')
+    }
+    t.match(recordOf(create(), 'GET /list?page=2 failed', { error }), '?page=2')
+  }
+})
+
+t.test('the text of a warning or an error is masked as a message of an error', async (t) => {
+  const lyre = create({ readable: ['page'] })
+  const url = `http://pi/${TOKEN}?page=2&appid=LEAK`
+  const masked = 'http://pi/[hidden]?page=2&appid=[hidden]'
+  for (const level of ['warning', 'error'])
+    t.equal(recordAt(level, lyre, url, { url }), `${masked} {"url":"${url}"}`)
+  t.equal(recordAt('info', lyre, url), `${url} `)
+})
+
+t.test('a URL that is a secret variable keeps its name in a message', async (t) => {
+  const lyre = create()
+  const url = `http://pi/leak/${TOKEN}`
+  hideOwnSecrets({ CHAT_WEBHOOK_URL: url })
+  t.teardown(() => hideOwnSecrets({}))
+  t.match(recordOf(lyre, 'failed', { error: new Error(url) }), '"message":"$CHAT_WEBHOOK_URL"')
+})
+
+t.test('an error loses the values of a statement, and other data keeps them', async (t) => {
+  const fields = { sql: 'SET LEAK', command: { name: 'auth', args: ['LEAK'] }, args: [1] }
+  const error = Object.assign(new Error('refused'), fields)
+  for (const given of [error, { ...error, stack: error.stack }]) {
+    const record = recordOf(create(), 'failed', { given })
+    t.notMatch(record, 'LEAK')
+    t.match(record, '"command":{"name":"auth"},"args":[1]')
+  }
+  t.strictSame({ ...error }, fields)
+  t.equal(recordOf(create(), 'ran', fields), `ran ${JSON.stringify(fields)}`)
 })
 
 t.test('a field named stack does not make an error of other data', async (t) => {
@@ -222,7 +285,7 @@ t.test('a problem has no credential', async (t) => {
   t.match(lyre.problems()[0].text, 'http://pi/up?appid=[hidden]')
 })
 
-t.test('a variable is secret by its name, unless it is short or a path', async (t) => {
+t.test('a variable is secret by its name, unless it is a short word or a path', async (t) => {
   t.teardown(() => hideOwnSecrets({}))
   for (const [name, value, isSecret] of [
     ['TOKEN', 'made-up-1', true],
@@ -234,7 +297,8 @@ t.test('a variable is secret by its name, unless it is short or a path', async (
     ].map((name) => [name, 'made-up-1', true]),
     ...['PWD', 'OLDPWD', 'BYPASS', 'PUBLIC_KEY'].map((name) => [name, 'made-up-1', false]),
     ['PRIVATE_KEY', '/etc/tls/key.pem', false],
-    ['DB_PASSWORD', 'made-up', false],
+    ...['gArd3n', 'made-up', 'GARDEN', 'gardener', '12345678'].map((one) => ['PASS', one, true]),
+    ...['gArd3', 'gardens', 'gärten', '1234567', 'garden\r'].map((one) => ['PASS', one, false]),
     ['TOKEN_URL', 'made-up-1', false],
     ['MYTOKEN', 'made-up-1', false],
     ['DB_PASSWORD', '/run/secrets/db', false],
