@@ -5,6 +5,7 @@ import { hideOwnSecrets } from './base/secret-redaction.ts'
 import { reportCrashAfterStop } from './crash-after-stop.ts'
 import { systemHost } from './host/system/index.ts'
 import { loosenHandles } from './host/system/node-handles.ts'
+import { findOwnerKey } from './host/system/owner-key.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
 import { userVariables } from './host/system/user-key-path.ts'
 import { usageWarningsOf } from './node/advice/usage-warnings.ts'
@@ -25,14 +26,15 @@ export const KEY_PLACES: KeyPlaces = {
   host: systemHost,
   variables: userVariables,
   userKeyFile: savedKeyFile,
+  findOwnerKey,
 }
 
 /**
  * Creates a node. It does nothing on the network until you call start(). Without the option
  * `networkKey`, it uses the key of `LYRE_KEY_FILE` or `lyre secure`, unless its options keep it on
  * loopback.
- * @throws UsageError if an option is wrong, or if its state folder has run sealed and there is no
- *   key.
+ * @throws UsageError if an option is wrong. Also if there is no key, although its state folder has
+ *   run sealed, or root runs the program of a user who has one.
  */
 export function createLyre(options: LyreOptions = {}): Lyre {
   // The options are checked later, because the error for a wrong one has to hide secrets too.

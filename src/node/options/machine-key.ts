@@ -28,12 +28,14 @@ export interface KeyPlaces {
   readonly variables: Environment
   /** The file of `lyre secure` that nodes read. Undefined without a home folder. */
   readonly userKeyFile: () => string | undefined
+  /** For root: the key file of the user who owns the main file of the program, if it exists. */
+  readonly findOwnerKey: () => Readonly<Record<'owner' | 'main' | 'file', string>> | undefined
 }
 
 /**
  * Adds the key of the machine to options that neither give a key nor choose an open network.
  * @param listen another endpoint at which the owner of the node listens.
- * @throws UsageError if a key cannot be read, or if there is none for a state folder that has run
+ * @throws UsageError as readUserKey() does, or if there is no key for a state folder that has run
  *   sealed.
  */
 export function withMachineKey(
@@ -71,9 +73,21 @@ export function withMachineKey(
 
 /**
  * The key that `lyre secure` has saved, if there is one.
- * @throws UsageError if it cannot be read, as under `node --permission`.
+ * @throws UsageError if it cannot be read, as under `node --permission`, or if root has none and
+ *   the owner of the program has one.
  */
-export function readUserKey({ host, userKeyFile }: KeyPlaces): NetworkKey | undefined {
+export function readUserKey(places: KeyPlaces): NetworkKey | undefined {
+  const key = readSavedKey(places)
+  const other = key === undefined ? places.findOwnerKey() : undefined
+  if (other === undefined) return key
+
+  const { owner, main, file } = other
+  throw new UsageError(
+    `root has no network key, but ${owner}, who owns ${main}, has one. To use it, set LYRE_KEY_FILE=${file}. To run in the clear, use ${WAYS_TO_OPEN}`,
+  )
+}
+
+function readSavedKey({ host, userKeyFile }: KeyPlaces): NetworkKey | undefined {
   try {
     const file = userKeyFile()
     return file === undefined ? undefined : readKeyFile(host, file)
