@@ -243,7 +243,7 @@ export async function call(args: readonly string[], io: ProcessIo): Promise<numb
   }
   output.on('error', fail)
 
-  const run: Call = { io, exitCode: 0 }
+  const run: Call = { io: { ...io, args }, exitCode: 0 }
   let usageError = ''
   try {
     const words = withoutHelpSubcommand(args)

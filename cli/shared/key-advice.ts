@@ -7,6 +7,7 @@ import { readVariable } from '../../src/node/options/flag-options.ts'
 import { savedKeyFile } from '../../src/saved-key-file.ts'
 import type { KeySettings } from './key-flags.ts'
 import type { ProcessIo } from './process-io.ts'
+import { isOnlyForRoot } from './sudo-keys.ts'
 
 /**
  * The file in which a subcommand saves a key.
@@ -52,11 +53,15 @@ export function sealingCall(key: string, { variables }: ProcessIo): string {
 
 /** sealingCall() with a line of explanation before it. */
 export function sealingAdvice(key: string, io: ProcessIo): string {
+  return `${whoFinds(key, io)}:\n  ${sealingCall(key, io)}`
+}
+
+function whoFinds(key: string, io: ProcessIo): string {
   const { variables } = io
-  const named = readVariable(variables, 'LYRE_KEY_FILE')
-  const advice =
-    key === (named ?? userKeyFile(variables))
-      ? 'Your programs find this key when they start. To make one fail without it, write'
-      : 'Your own programs stay open until you give them the key'
-  return `${advice}:\n  ${sealingCall(key, io)}`
+  const strictly = 'To make one fail without it, write'
+  if (isOnlyForRoot(key, io))
+    return `Programs that run as root find this key when they start, and those of ${variables.SUDO_USER} do not. ${strictly}`
+  return key === (readVariable(variables, 'LYRE_KEY_FILE') ?? userKeyFile(variables))
+    ? `Your programs find this key when they start. ${strictly}`
+    : 'Your own programs stay open until you give them the key'
 }

@@ -13,6 +13,8 @@ export interface ProcessIo {
   readonly errors: Writable
   /** The variables of the environment. */
   readonly variables: Readonly<Record<string, string | undefined>>
+  /** The arguments as they were typed, for advice that repeats the command. */
+  readonly args?: readonly string[]
   /** Aborted when the subcommand should shut down. Its reason is the exit code. */
   readonly signal: AbortSignal
   /**

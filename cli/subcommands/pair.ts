@@ -43,6 +43,7 @@ import { withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
 import { NodeFlag, repeated, type Subcommand } from '../shared/subcommand.ts'
 import { perform, type VisitHooks } from '../shared/subcommand-runner.ts'
+import { isOnlyForRoot, refuseFirstKeyUnderSudo } from '../shared/sudo-keys.ts'
 import { defaultName } from '../shared/user-identity.ts'
 import { control } from '../terminal/control-characters.ts'
 import { formatCountdown } from '../terminal/durations.ts'
@@ -154,6 +155,7 @@ async function pair(settings: PairSettings, io: ProcessIo): Promise<number> {
         : `the invitation says what its machines become: give --${described} to ${ownCommand()} devices invite`,
     )
   }
+  if (join) refuseFirstKeyUnderSudo(settings, io)
 
   const visitor = (): ListSettings => visitorOf({ ...settings, key }, io)
   if (!join && (as ?? invitation) !== undefined && hasDeviceFile({ ...settings, key })) {
@@ -304,9 +306,10 @@ async function receive(
   }
 
   const isOwn = file === userKeyFile(io.variables)
+  const whose = isOnlyForRoot(file, io) ? ' of root' : ''
   const shown = hideSecrets(file)
   const use = isOwn
-    ? 'All commands use it from now on'
+    ? `All commands${whose} use it from now on`
     : `Other commands use it with --key ${shown}`
   print(`This machine has the key of the network now, in ${shown}. ${use}: try lyre peers.`)
   print(sealingAdvice(file, io))

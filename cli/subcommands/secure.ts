@@ -16,6 +16,7 @@ import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { perform } from '../shared/subcommand-runner.ts'
+import { refuseFirstKeyUnderSudo } from '../shared/sudo-keys.ts'
 import { askYesOrNo } from '../terminal/prompts.ts'
 
 /** The flags of `lyre secure`. */
@@ -69,6 +70,7 @@ Examples:
 
 function secure(settings: SecureSettings, io: ProcessIo): Promise<number> {
   return perform(settings, io, async ({ print, printJson }) => {
+    refuseFirstKeyUnderSudo(settings, io)
     const file = keyFileOf(settings, io)
     const there = readNetworkKey(file)
     const key = there ?? (await createNetworkKey())

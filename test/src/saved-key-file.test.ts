@@ -1,6 +1,6 @@
 /** Under sudo, root reads the key of the user who has run it, and never writes there. */
 
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t from 'tap'
 import { systemHost } from '../../src/host/system/index.ts'
@@ -92,6 +92,56 @@ t.test('the command does not advise a second key beside that of the user', async
     t.equal(code, 2)
     t.match(errors, `the key in ${file} belongs to pi: run this command without sudo`)
   }
+})
+
+t.test('the command saves no first key for root, and shows two ways on', async (t) => {
+  underSudo(t)
+  const file = userKeyFile()
+  for (const words of ['secure', 'pair --join --interface 127.0.0.1', 'devices init --name pi']) {
+    const { code, errors } = await command(words.split(' '), { variables: process.env })
+    const [, forUser, forRoot] = errors.split('\n')
+    t.equal(code, 2)
+    t.match(forUser, RegExp(`of pi, without sudo: .* ${words}$`))
+    t.match(forRoot, RegExp(`run as root: sudo .* ${words} --key ${file}$`))
+  }
+  t.notOk(existsSync(dirname(file)))
+})
+
+t.test('an install creates no first key for root', async (t) => {
+  underSudo(t)
+  const programs = { door: { run: 'door.js' } }
+  const machines = { a: { ssh: '127.0.0.1', programs: ['door'] } }
+  const folder = newFolder(t)
+  const project = join(folder, 'lyre.jsonc')
+  writeFileSync(project, JSON.stringify({ name: 'house', programs, machines }))
+  writeFileSync(join(folder, 'door.js'), '')
+
+  const { errors } = await command(['install', '--project', project], { variables: process.env })
+  t.match(errors, /without sudo: .* install --project/)
+})
+
+t.test("the command offers the user's key to root, in place of a second one", async (t) => {
+  const file = underSudo(t)
+  saveNetworkKey(file, KEY)
+  const { errors } = await command(['secure'], { variables: process.env })
+  t.match(errors, `run as root: set LYRE_KEY_FILE=${file}`)
+})
+
+t.test('the command saves a key in a file that is named, and says who finds it', async (t) => {
+  underSudo(t)
+  const LYRE_KEY_FILE = join(newFolder(t), 'network.key')
+  const installed = await command(['secure'], { variables: { ...process.env, LYRE_KEY_FILE } })
+  t.equal(installed.code, 0)
+
+  for (const flags of [['--key', userKeyFile()], []]) {
+    const { text } = await command(['secure', ...flags], { variables: process.env })
+    t.match(text, /Programs that run as root find this key .*, and those of pi do not/)
+  }
+})
+
+t.test('the command saves a first key for a user whom sudo has chosen', async (t) => {
+  underSudo(t, 1_001)
+  t.match(await command(['secure'], { variables: process.env }), { code: 0 })
 })
 
 t.test('an expired key stays in the file of the user', async (t) => {

@@ -17,6 +17,7 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { type ProjectSettings, projectOf } from '../../shared/project.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
+import { refuseFirstKeyUnderSudo } from '../../shared/sudo-keys.ts'
 import { tableOf } from '../../terminal/table.ts'
 import {
   type DescriptionSettings,
@@ -200,6 +201,7 @@ function warningsFor(
 }
 
 function begin(settings: InitSettings, io: ProcessIo): Promise<number> {
+  refuseFirstKeyUnderSudo(settings, io)
   const project = projectOf(settings, io)
   return perform(settings, io, async (hooks) => {
     const { print } = hooks

@@ -14,6 +14,7 @@ import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
+import { refuseFirstKeyUnderSudo } from '../../shared/sudo-keys.ts'
 import { askYesOrNo } from '../../terminal/prompts.ts'
 import { machineName } from '../device-list/flags.ts'
 import { createList } from '../devices/create-list.ts'
@@ -39,6 +40,7 @@ export async function runOverSsh<Result>(
   const { app, project, machines } = wanted
   // A project creates its key if there is none.
   const keys = project && !flags.local && { key: flags.key ?? keyFileOf(flags, io) }
+  if (keys && !flags.remove && !flags.dryRun) refuseFirstKeyUnderSudo(flags, io)
   const operator = createOperator({ ...flags, ...keys }, io, hooks)
   const progress = project
     ? new ProjectReport(hooks, machines, project, flagsToRepeat(flags))
