@@ -8,7 +8,7 @@ import { plainJsonOf } from '../../../protocol/log/plain-fields.ts'
 import { type Credentials, MASK } from '../../base/credentials.ts'
 import { isMessageKey, withoutStatement } from '../../base/error-fields.ts'
 import { rereadOwnSecrets, withoutKnownSecrets } from '../../base/secret-redaction.ts'
-import { hasHttpUrl } from '../../base/url-secrets.ts'
+import { hasHttpUrl, replacePathTokens } from '../../base/url-secrets.ts'
 import { withoutColours } from './foreign-levels.ts'
 
 /** A line that has only strings, of a list or of a long text as Node.js prints them. */
@@ -47,16 +47,14 @@ export function hiderOf(credentials: Credentials, reread = rereadOwnSecrets): Hi
   const item = (previous: unknown, value: unknown): unknown =>
     typeof previous === 'string' && credentials.isHeader(previous) ? field(previous, value) : value
 
-  const message = textHiderOf((text) => credentials.maskErrorText(text))
+  const detail = textHiderOf((text) => credentials.maskErrorDetail(text))
+  const message = (text: string): string => replacePathTokens(detail(text), MASK)
   const fieldOfError = (key: string, value: unknown): unknown => {
     // Each string also passes the rules for details, which suffice for a message without a URL.
     const needsMore = typeof value === 'string' && isMessageKey(key) && hasHttpUrl(value)
     return needsMore ? message(value) : field(key, withoutStatement(key, value))
   }
-  const inErrors = Object.assign(
-    textHiderOf((text) => credentials.maskErrorDetail(text)),
-    { field: fieldOfError, item, message },
-  )
+  const inErrors = Object.assign(detail, { field: fieldOfError, item, message })
   const forError = (): Hider => {
     reread()
     return inErrors
