@@ -2,6 +2,7 @@
 // use that key in a program.
 
 import { resolve } from 'node:path'
+import { sudoUser } from '../../src/host/system/sudo-user.ts'
 import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
 import { readVariable } from '../../src/node/options/flag-options.ts'
 import { savedKeyFile } from '../../src/saved-key-file.ts'
@@ -60,7 +61,7 @@ function whoFinds(key: string, io: ProcessIo): string {
   const { variables } = io
   const strictly = 'To make one fail without it, write'
   if (isOnlyForRoot(key, io))
-    return `Programs that run as root find this key when they start, and those of ${variables.SUDO_USER} do not. ${strictly}`
+    return `Programs that run as root find this key when they start, and those of ${sudoUser(variables)} do not. ${strictly}`
   return key === (readVariable(variables, 'LYRE_KEY_FILE') ?? userKeyFile(variables))
     ? `Your programs find this key when they start. ${strictly}`
     : 'Your own programs stay open until you give them the key'

@@ -15,7 +15,8 @@ interface OwnerKey {
 /** Undefined unless this process runs as root, and also if any step of the look-up fails. */
 export function findOwnerKey(): OwnerKey | undefined {
   // pm2 starts a wrapper of its own.
-  const main = userVariables.pm_exec_path || process.argv[1]
+  const { pm_exec_path: script } = userVariables
+  const main = script || process.argv[1]
   if (process.geteuid?.() !== 0 || main === undefined) return undefined
 
   try {

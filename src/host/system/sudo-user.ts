@@ -14,6 +14,7 @@ export function sudoUser({ SUDO_USER }: Variables): string | undefined {
  */
 export function homeOfSudoUser(variables: Variables): string | undefined {
   const user = sudoUser(variables)
-  // Only recent versions of sudo set SUDO_HOME.
-  return user && (variables.SUDO_HOME || findAccount(user)?.home)
+  // Only recent versions of sudo set it.
+  const { SUDO_HOME } = variables
+  return user && (SUDO_HOME || findAccount(user)?.home)
 }
