@@ -21,7 +21,7 @@ const ORDER = {
   'web/': 'shared < client, server < page',
   'cli/': 'terminal < shared < subcommands < program.ts < main.ts',
   'cli/subcommands/':
-    'device-list, doctor, feed, files, init, leader, log, method-signatures.ts, pipe, trace, web.ts < chat, dev, map, sim < demo, devices < install, status < programs < deploy, (?!method-signatures|web)*.ts',
+    'device-list, doctor, feed, files, init, keys, leader, log, method-signatures.ts, pipe, trace, web.ts < chat, dev, map, sim < demo, devices < install, status < programs < deploy, (?!method-signatures|web)*.ts',
 }
 
 const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'

@@ -1,7 +1,8 @@
 // Chooses the file of `lyre secure` that the nodes of this process read.
 
+import { findAccount } from './host/system/accounts.ts'
 import { systemHost } from './host/system/index.ts'
-import { homeOfSudoUser } from './host/system/sudo-user.ts'
+import { homeOfSudoUser, sudoUser } from './host/system/sudo-user.ts'
 import { userKeyFile, userVariables, type Variables } from './host/system/user-key-path.ts'
 import { findDevicePath } from './node/devices/device-key.ts'
 import { borrowedKeyFiles } from './node/security/borrowed-keys.ts'
@@ -26,6 +27,26 @@ export function savedKeyFile(variables: Variables = userVariables): string | und
   }
   borrowedKeyFiles.add(findDevicePath(systemHost.storage, other))
   return other
+}
+
+interface SudoKeyFiles {
+  /** The user who has run sudo. */
+  readonly user: string
+  readonly usersFile: string | undefined
+  readonly rootsFile: string | undefined
+}
+
+/** Where the programs of the user and those of root look for a key. Undefined without sudo. */
+export function sudoKeyFiles(variables: Variables): SudoKeyFiles | undefined {
+  const user = sudoUser(variables)
+  if (user === undefined) return undefined
+
+  const own = userKeyFile(variables)
+  const home = homeOfSudoUser(variables)
+  // `sudo -E` and the sudo of macOS keep the home folder of the user.
+  const isUsers = home !== undefined && own?.startsWith(`${home}/`)
+  const rootsFile = isUsers ? userKeyFile({ HOME: findAccount(0)?.home }) : own
+  return { user, usersFile: userKeyFile({ HOME: home }), rootsFile }
 }
 
 function hasKey(file: string | undefined): boolean {

@@ -2,13 +2,11 @@
 // use that key in a program.
 
 import { resolve } from 'node:path'
-import { sudoUser } from '../../src/host/system/sudo-user.ts'
 import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
 import { readVariable } from '../../src/node/options/flag-options.ts'
-import { savedKeyFile } from '../../src/saved-key-file.ts'
+import { savedKeyFile, sudoKeyFiles } from '../../src/saved-key-file.ts'
 import type { KeySettings } from './key-flags.ts'
 import type { ProcessIo } from './process-io.ts'
-import { isOnlyForRoot } from './sudo-keys.ts'
 
 /**
  * The file in which a subcommand saves a key.
@@ -57,11 +55,11 @@ export function sealingAdvice(key: string, io: ProcessIo): string {
   return `${whoFinds(key, io)}:\n  ${sealingCall(key, io)}`
 }
 
-function whoFinds(key: string, io: ProcessIo): string {
-  const { variables } = io
+function whoFinds(key: string, { variables }: ProcessIo): string {
+  const sudo = sudoKeyFiles(variables)
   const strictly = 'To make one fail without it, write'
-  if (isOnlyForRoot(key, io))
-    return `Programs that run as root find this key when they start, and those of ${sudoUser(variables)} do not. ${strictly}`
+  if (sudo?.rootsFile === key)
+    return `Programs that run as root find this key when they start, and those of ${sudo.user} do not. ${strictly}`
   return key === (readVariable(variables, 'LYRE_KEY_FILE') ?? userKeyFile(variables))
     ? `Your programs find this key when they start. ${strictly}`
     : 'Your own programs stay open until you give them the key'

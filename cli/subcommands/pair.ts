@@ -29,6 +29,7 @@ import {
   TEXT_OPTIONS,
   type TextSettings,
 } from '../../src/node/options/flag-options.ts'
+import { sudoKeyFiles } from '../../src/saved-key-file.ts'
 import {
   formatDuration,
   parseDuration,
@@ -43,7 +44,6 @@ import { withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
 import { NodeFlag, repeated, type Subcommand } from '../shared/subcommand.ts'
 import { perform, type VisitHooks } from '../shared/subcommand-runner.ts'
-import { isOnlyForRoot, refuseFirstKeyUnderSudo } from '../shared/sudo-keys.ts'
 import { defaultName } from '../shared/user-identity.ts'
 import { control } from '../terminal/control-characters.ts'
 import { formatCountdown } from '../terminal/durations.ts'
@@ -52,6 +52,7 @@ import { type ListSettings, withDescription, withDeviceKey } from './device-list
 import { visitDevices } from './device-list/list-change.ts'
 import { acceptInvited, describeAdmitted, serveInvitation } from './devices/invitation.ts'
 import { finishReplacement } from './devices/replacement.ts'
+import { refuseFirstKeyUnderSudo } from './keys/first-key.ts'
 
 /** The flags of `lyre pair`. */
 interface PairSettings
@@ -306,7 +307,7 @@ async function receive(
   }
 
   const isOwn = file === userKeyFile(io.variables)
-  const whose = isOnlyForRoot(file, io) ? ' of root' : ''
+  const whose = file === sudoKeyFiles(io.variables)?.rootsFile ? ' of root' : ''
   const shown = hideSecrets(file)
   const use = isOwn
     ? `All commands${whose} use it from now on`

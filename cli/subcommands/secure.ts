@@ -16,8 +16,8 @@ import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { perform } from '../shared/subcommand-runner.ts'
-import { refuseFirstKeyUnderSudo } from '../shared/sudo-keys.ts'
 import { askYesOrNo } from '../terminal/prompts.ts'
+import { refuseFirstKeyUnderSudo } from './keys/first-key.ts'
 
 /** The flags of `lyre secure`. */
 interface SecureSettings {

@@ -17,7 +17,6 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { type ProjectSettings, projectOf } from '../../shared/project.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
-import { refuseFirstKeyUnderSudo } from '../../shared/sudo-keys.ts'
 import { tableOf } from '../../terminal/table.ts'
 import {
   type DescriptionSettings,
@@ -27,6 +26,7 @@ import {
   withList,
 } from '../device-list/flags.ts'
 import { report, visitDevices } from '../device-list/list-change.ts'
+import { refuseFirstKeyUnderSudo } from '../keys/first-key.ts'
 import {
   type DecisionSettings,
   reviewAfterChange,
