@@ -224,8 +224,8 @@ export class OwnValues {
    * The messages that bring a peer up to date. Send them at once and in this order: among changes,
    * deletions go first, so that the peer never holds more values than we have.
    * @param options `withScopes`: whether to include the messages that name the groups of values
-   *   (values.md 5). PeerValues reads those, and decodeValues() does not. `isTimed`: whether the peer
-   *   reads messages with a time (values.md 7).
+   *   (values.md 5). PeerValues reads those, and decodeValues() does not. `isTimed`: whether the
+   *   peer reads messages with a time (values.md 7).
    */
   take(
     uuid: Uuid,

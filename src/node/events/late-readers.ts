@@ -1,5 +1,6 @@
 // Gives the present state to a program's first listeners of `enter`, `join` and `value`, to its
-// first events(), and to the first handlers of each typedValues(). They get it after the turn that adds them, and all other events wait for that.
+// first events(), and to the first handlers of each typedValues(). They get it after the turn that
+// adds them, and all other events wait for that.
 
 import type { LyreEvent } from './events.ts'
 import type { HeldEvents } from './held-events.ts'

@@ -61,8 +61,8 @@ type Content = Extract<ZreMessage, { readonly type: 'whisper' | 'shout' }>
 
 /**
  * The callbacks of the mesh. Commands such as dial(), write() and close() call only `mailbox`,
- * `checkTime`, `sessionWith`, `written` and `rearmTimer` before they return, so the peer machine can give them
- * safely. Events of streams and handleTimeout() call the others too.
+ * `checkTime`, `sessionWith`, `written` and `rearmTimer` before they return, so the peer machine
+ * can give them safely. Events of streams and handleTimeout() call the others too.
  */
 export interface MeshHandlers {
   changed(id: ConnectionId, change: ConnectionChange): void
