@@ -8,8 +8,8 @@ export const BLOCK_BYTES = 4_096
 export const LOGS_MAX = 1_900
 /** The limit of a feed that was never given one. */
 export const BYTES_DEFAULT = 64 * 1_024 * 1_024
-/** The limit of such a feed while it waits for its first reader. */
-export const BYTES_UNVISITED = 1_024 * 1_024 * 1_024
+/** The limit of such a feed while it knows no reader. */
+export const BYTES_READERLESS = 1_024 * 1_024 * 1_024
 /** The byte limit is split into this many segments, and retention deletes one segment at a time. */
 export const SEGMENTS_PER_LIMIT = 8
 /**

@@ -1,9 +1,9 @@
 // Names the known readers that lack entries which a limit is about to delete, or to hold up. It
-// also reports many entries that wait for a first reader.
+// also reports many entries that wait for a reader.
 
 import { andMore } from '../../../protocol/base/short-lists.ts'
 import { splitReaderKey } from '../../../protocol/feeds/reader-ids.ts'
-import { BYTES_UNVISITED } from '../../../protocol/feeds/retention.ts'
+import { BYTES_READERLESS } from '../../../protocol/feeds/retention.ts'
 import { formatSize, quoted, type ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { LogSummary } from './store/types.ts'
@@ -48,28 +48,30 @@ export class BacklogWatch {
   #describeRisk(logs: readonly LogSummary[]): string | undefined {
     const { store, reports } = this.#context
     if (store.awaitsReader && logs.length > 0) {
-      return `the feed ${reports.feed} has many entries and has never had a reader. It deletes the oldest beyond ${formatSize(BYTES_UNVISITED)}, or when its disk is nearly full: start a reader, or set bytesMax (--max)`
+      return `the feed ${reports.feed} has many unread entries and knows no reader with a state folder. It deletes the oldest beyond ${formatSize(BYTES_READERLESS)}, and refuses new ones when its disk is nearly full: start a reader, or set bytesMax (--max)`
     }
 
     const advice = this.#describe(logs)
     const { keepsUnread, keepMs } = store.limits
     const risk =
       store.sparesUnread && !keepsUnread && !Number.isFinite(keepMs)
-        ? 'has many unread entries, which it deletes when its disk is nearly full'
+        ? 'has many unread entries, so it will refuse or replace entries when its disk is nearly full'
         : `is at or near its limit, where it ${keepsUnread ? 'refuses new' : 'deletes unread'} entries`
     return advice && `the feed ${reports.feed} ${risk}, and ${advice}`
   }
 
-  describeFull(): string | undefined {
-    const { store, reports } = this.#context
-    const advice =
-      this.#describe(store.endangered()) ??
-      this.#describe(store.logs().filter(({ isOwn }) => isOwn))
-    return advice && `the feed ${reports.feed} is full of unread entries, because ${advice}`
+  /** See `StoreOptions.describeLag`. */
+  describeLag(remedy?: string): string | undefined {
+    const { store } = this.#context
+    return (
+      this.#describe(store.endangered(), remedy) ??
+      this.#describe(store.ownLogs(), remedy) ??
+      this.#describe(store.logs(), remedy)
+    )
   }
 
   /** @returns undefined if all known readers have these entries. */
-  #describe(logs: readonly LogSummary[]): string | undefined {
+  #describe(logs: readonly LogSummary[], remedy?: string): string | undefined {
     const { peerStates, reports, store } = this.#context
     const readers = [...peerStates.acks.backlogs(logs)].filter(([key]) =>
       peerStates.expectedReaders.has(key),
@@ -95,6 +97,6 @@ export class BacklogWatch {
     const limits = Number.isFinite(store.limits.keepMs)
       ? 'bytesMax (--max) and keepMs (--keep)'
       : 'bytesMax (--max)'
-    return `${who}, or raise ${limits}. Only if a reader will never return, run: lyre feed forget ${quoted(reports.feed)} ${names.length === 1 ? quoted(first.name) : 'NAME'}`
+    return `${who}, or ${remedy ?? `raise ${limits}`}. Only if a reader will never return, run: lyre feed forget ${quoted(reports.feed)} ${names.length === 1 ? quoted(first.name) : 'NAME'}`
   }
 }

@@ -1,6 +1,6 @@
 // The errors of `lyre/feeds`.
 
-import { LyreError } from '../kit.ts'
+import { codeOf, LyreError } from '../kit.ts'
 import type { ExportGap } from './types.ts'
 
 /** An entry has not reached its reader's handler, or its delivery can no longer be confirmed. */
@@ -9,7 +9,7 @@ export class DeliveryError extends LyreError {
   readonly code = 'ERR_LYRE_DELIVERY'
 }
 
-/** A feed with `whenFull: 'refuse'` is full of unread entries. */
+/** A feed is full of unread entries: its disk is nearly full, or it has `whenFull: 'refuse'`. */
 export class FeedFullError extends LyreError {
   override readonly name = 'FeedFullError'
   readonly code = 'ERR_LYRE_FEED_FULL'
@@ -26,4 +26,10 @@ export class IncompleteExportError extends LyreError {
     super(`${gaps[0]?.text}${more}. To accept gaps, pass onGap`)
     this.gaps = gaps
   }
+}
+
+/** Whether a write has failed because the disk, or the user's quota, is full. */
+export function isDiskFull(error: unknown): boolean {
+  const code = codeOf(error)
+  return code === 'ENOSPC' || code === 'EDQUOT'
 }

@@ -4,6 +4,7 @@ import { isUuid } from '../../../protocol/base/bytes.ts'
 import type { Path } from '../../../protocol/base/plain-data.ts'
 import type { Entry } from '../../../protocol/feeds/batch.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
+import { progressIn, type ReaderProgress } from '../../../protocol/feeds/reader-progress.ts'
 import type { SavedPosition } from '../../../protocol/feeds/saved-state.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { RunningWork } from '../kit.ts'
@@ -125,8 +126,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     this.#calls = calls
     this.#release = release
     scope.addMetrics(() => base.reports.samples(this.status()))
-    base.reports.isPinned = () => base.store.isPinned
-    base.reports.describeFull = () => this.#backlogWatch.describeFull()
+    base.reports.room = base.store
     // The program's own handler of a signal may exit the process before the stop closes the store.
     scope.onStop('call', () => void base.store.endBuffering())
     scope.onStop('call', () => this.#finishReading())
@@ -164,9 +164,23 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#context.peerStates.expectedReaders.names.size > 0
   }
 
-  /** See `StoreOptions.isUnvisited`. */
-  get isUnvisited(): boolean {
-    return !this.#context.peerStates.firstVisit.hasHappened
+  /**
+   * See `StoreOptions.progressOf`. A reader without a state folder may be a person who only looks,
+   * so it counts only while it is connected and no other reader is known.
+   */
+  progressOf({ origin, epochRanges }: LogSummary): ReaderProgress[] {
+    const { peerStates, links } = this.#context
+    const members = this.knowsReader ? [] : [...links.members].filter(({ isReader }) => isReader)
+    const present = new Set(members.flatMap((member) => [member.key, links.readerKeyOf(member)]))
+    return peerStates.acks
+      .of(origin)
+      .filter(({ isTransient, reader }) => !isTransient || present.has(reader))
+      .map((ack) => progressIn(ack, epochRanges))
+  }
+
+  /** See `StoreOptions.describeLag`. */
+  describeLag(remedy?: string): string | undefined {
+    return this.#backlogWatch.describeLag(remedy)
   }
 
   /** See `FetchScheduler.watchUnread()`. Undefined while no read() runs. */
@@ -368,6 +382,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   async discard(ids: readonly string[]): Promise<void> {
     this.#checkOpen()
     await this.#aside.discard(ids)
+    this.#context.reports.noteSetAside(this.#aside.count)
   }
 
   status(): FeedStatus {

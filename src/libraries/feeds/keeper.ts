@@ -8,6 +8,7 @@ import { type Range, subtract } from '../../../protocol/feeds/ranges.ts'
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import type { FeedContext } from './context.ts'
 import { FetchDriver } from './fetch-driver.ts'
+import { STORE_COPY } from './problem-reports.ts'
 
 /** How long a keeper waits after its disk has refused a copy. */
 const RETRY_MS = 5_000
@@ -73,10 +74,10 @@ export class Keeper {
     try {
       await Promise.all(fresh.map((batch) => store.keep(origin, batch.writer ?? writer, batch)))
       for (const { entries } of fresh) reports.entries.kept += entries.length
-      reports.handleSuccess('store a copy')
+      reports.handleSuccess(STORE_COPY)
       return true
     } catch (error) {
-      if (!this.fetchDriver.hasEnded) reports.handleFailure('store a copy', error)
+      if (!this.fetchDriver.hasEnded) reports.handleRefusedCopy(error)
       await this.fetchDriver.pause(RETRY_MS)
       return false
     }

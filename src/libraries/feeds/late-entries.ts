@@ -76,6 +76,7 @@ export class LateEntries {
       }
       await this.save()
     }
+    reports.noteSetAside(this.#aside.count)
     if (this.#aside.count > 0) reports.warnOfSetAside(this.#aside.count)
   }
 
@@ -99,6 +100,7 @@ export class LateEntries {
     const refusals = this.#refusals.splice(0)
     try {
       await this.#aside.remove(this.#settled)
+      if (this.#settled.size > 0) reports.noteSetAside(this.#aside.count)
       this.#settled.clear()
       await this.#aside.add(refusals)
       reports.handleSuccess(ACTION)
@@ -113,7 +115,7 @@ export class LateEntries {
         reports.handlePause(refusal.writer, refusal.failure)
         return 'no-room'
       }
-      reports.handleInvalid(refusal.writer, refusal.failure, 'set-aside')
+      reports.handleSetAside(refusal.writer, refusal.failure)
       refusal.finish()
     }
     return 'saved'
@@ -126,9 +128,10 @@ export class LateEntries {
     const entry = entryOfAside(aside)
     const { to, expiresMs } = entry
     if (!this.#aside.has(keyOfAside(aside))) return undefined
+    const id = formatId({ epoch: batch.epoch, number: batch.first, to })
     const age = ageAt({ age: batch.age, stamp }, store.stamp)
     if (expiresMs !== undefined && (!age.isExact || age.ms > expiresMs)) {
-      reports.entries.expired++
+      reports.handleExpired(id, writer, age.ms, expiresMs)
       this.#settled.add(keyOfAside(aside))
       return undefined
     }
@@ -136,7 +139,6 @@ export class LateEntries {
     const isRevoked = accessControl.revokedAuthorOf(aside) !== undefined
     if ((to !== undefined && !isReleased) || (isRevoked && !this.#reader.showsRevoked))
       return undefined
-    const id = formatId({ epoch: batch.epoch, number: batch.first, to })
     const value = valueOfEntry(entry)
     const valid = settings.validators?.validate(`the entry ${id}`, value) ?? { value }
     if (!('value' in valid)) return undefined

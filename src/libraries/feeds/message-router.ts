@@ -138,7 +138,6 @@ export class MessageRouter {
     const isSelf = member.uuid === links.self.uuid
     switch (message.type) {
       case 'hello':
-        if (member.isReader || member.isKeeper) peerStates.firstVisit.handleVisit()
         if (!isSelf) peerStates.handleHello(member)
         this.logServer.handleHello(member)
         this.#status.publishSoon()

@@ -72,7 +72,8 @@ async function open(
     onChange: (logId) => feed?.handleChange(logId),
     readOf: (log) => feed?.readOf(log) ?? [],
     knowsReader: () => feed?.knowsReader ?? false,
-    isUnvisited: () => feed?.isUnvisited ?? false,
+    progressOf: (log) => feed?.progressOf(log) ?? [],
+    describeLag: (remedy) => feed?.describeLag(remedy),
     onProblem: (problem) => reports.handleStoreProblem(problem),
   })
 

@@ -1,7 +1,7 @@
 // The problems and counters of one feed.
 
 import { isObject } from '../../../protocol/base/plain-data.ts'
-import { BYTES_UNVISITED } from '../../../protocol/feeds/retention.ts'
+import { BYTES_READERLESS } from '../../../protocol/feeds/retention.ts'
 import {
   formatSize,
   logFailure,
@@ -14,19 +14,20 @@ import {
   usageWarningsOf,
 } from '../kit.ts'
 import { ASIDE_BYTES_MAX } from './aside-store.ts'
-import { FeedFullError } from './errors.ts'
-import type { StoreProblem } from './store/types.ts'
+import { FeedFullError, isDiskFull } from './errors.ts'
+import type { Store, StoreProblem } from './store/types.ts'
 import type { FeedEntry, FeedGap, FeedStatus } from './types.ts'
 
-/** How often a full feed checks whether its readers have caught up enough to free space. */
+/** How often a full feed checks whether it has room again. */
 const FULL_CHECK_MS = 5_000
 const DAY_MS = 86_400_000
+/** The action of a keeper, for handleSuccess(). */
+export const STORE_COPY = 'store a copy'
 
 /** What a reader does with the entries that its schema refuses. */
 const FATES = {
   skipped: 'skips',
   saved: 'saves in the files invalid-*.ndjson',
-  'set-aside': 'sets aside',
 } as const
 
 type InvalidFate = keyof typeof FATES
@@ -36,24 +37,23 @@ export class FeedReports {
   readonly entries = { appended: 0, read: 0, kept: 0, expired: 0, missed: 0 }
   readonly feed: string
   readonly reads: StallDetector
-  /** See `Store.isPinned`. */
-  isPinned: () => boolean = () => false
-  /** Names the readers that a full feed waits for, if it knows any. */
-  describeFull: () => string | undefined = () => undefined
+  /** The store, once it is open. */
+  room: Pick<Store, 'isPinned' | 'isBlocked' | 'hasFreeSpace'> | undefined
   readonly #fullTimer: ResettableTimer
+  readonly #diskTimer: ResettableTimer
   readonly #appends: StallDetector
   readonly #scope: Scope
   /** The topics of the problems about writers that the reader has paused. */
   readonly #pauses = new Set<string>()
+  /** By writer, how many entries the reader has set aside since it last counted them all. */
+  readonly #asideCounts = new Map<string, number>()
   #refusedCount = 0
 
   constructor(scope: Scope, feed: string) {
     this.#scope = scope
     this.feed = feed
-    this.#fullTimer = scope.timer(() => {
-      if (this.isPinned()) this.#fullTimer.within(FULL_CHECK_MS)
-      else scope.settle('feed-full', feed)
-    })
+    this.#fullTimer = scope.timer(() => void this.#checkFull())
+    this.#diskTimer = scope.timer(() => void this.#checkDisk())
     const progressOf = (code: string, text: string) => scope.progress({ code, subject: feed, text })
     this.#appends = progressOf(
       'append-stuck',
@@ -93,16 +93,37 @@ export class FeedReports {
 
   readonly #failAppend = (error: unknown): never => {
     this.#appends.end()
-    if (error instanceof FeedFullError) {
-      const why = this.describeFull() ?? error.message
-      this.#scope.raise('feed-full', why, { subject: this.feed, topic: this.feed })
-      this.#fullTimer.within(FULL_CHECK_MS)
-      throw new FeedFullError(why)
-    }
-    const text = `the feed ${this.feed} cannot store new entries: ${(error as Error).message}`
-    if (!(error instanceof UsageError))
+    if (error instanceof FeedFullError) this.#handleFull(error)
+    else if (!(error instanceof UsageError)) {
+      const text = `the feed ${this.feed} cannot store new entries: ${(error as Error).message}`
       this.#scope.note('feed-unwritten', text, { subject: this.feed, topic: 'append' })
+      if (isDiskFull(error)) this.#diskTimer.within(FULL_CHECK_MS)
+    }
     throw error
+  }
+
+  /** The store of a keeper has refused a copy. */
+  handleRefusedCopy(error: unknown): void {
+    if (error instanceof FeedFullError) this.#handleFull(error)
+    else this.handleFailure(STORE_COPY, error)
+    if (isDiskFull(error)) this.#diskTimer.within(FULL_CHECK_MS)
+  }
+
+  #handleFull({ message }: FeedFullError): void {
+    this.#scope.raise('feed-full', message, { subject: this.feed, topic: this.feed })
+    this.#fullTimer.within(FULL_CHECK_MS)
+  }
+
+  /** These two checks end a problem even if no further entry comes. */
+  async #checkFull(): Promise<void> {
+    const isFull = this.room?.isPinned || (await this.room?.isBlocked())
+    if (isFull) this.#fullTimer.within(FULL_CHECK_MS)
+    else this.#scope.settle('feed-full', this.feed)
+  }
+
+  async #checkDisk(): Promise<void> {
+    if (!(await this.room?.hasFreeSpace())) return this.#diskTimer.within(FULL_CHECK_MS)
+    for (const action of ['append', STORE_COPY]) this.handleSuccess(action)
   }
 
   handleStoreProblem(problem: StoreProblem): void {
@@ -118,14 +139,14 @@ export class FeedReports {
       scope.lose('feed-shrunk', 1, () => text, { subject, severity: 'warning' })
     } else if (problem.kind === 'crowded') {
       const textOf = (sum: number): string =>
-        `the disk is nearly full, so the feed ${subject} has deleted ${sum} unread entries, the last of ${problem.writer}: start its readers, or free the disk`
+        `the disk is nearly full, so the feed ${subject} has deleted ${sum} entries that one of its readers still lacked, the last of ${problem.writer}: start its readers, forget those that will not return, or free the disk`
       scope.emitWarning('feed-dropped', textOf(problem.count), { topic: `${subject} disk` })
       scope.lose('feed-dropped', problem.count, textOf, { subject, topic: 'disk' })
-    } else if (problem.kind === 'unvisited') {
+    } else if (problem.kind === 'readerless') {
       const textOf = (sum: number): string =>
-        `the feed ${subject} has never had a reader, and has deleted ${sum} entries beyond ${formatSize(BYTES_UNVISITED)}: start a reader, or set bytesMax (--max)`
-      scope.emitWarning('feed-dropped', textOf(problem.count), { topic: `${subject} unvisited` })
-      scope.lose('feed-dropped', problem.count, textOf, { subject, topic: `${subject} unvisited` })
+        `the feed ${subject} knows no reader with a state folder, and has deleted ${sum} entries beyond ${formatSize(BYTES_READERLESS)}: start a reader, or set bytesMax (--max)`
+      scope.emitWarning('feed-dropped', textOf(problem.count), { topic: `${subject} readerless` })
+      scope.lose('feed-dropped', problem.count, textOf, { subject, topic: `${subject} readerless` })
     } else if (problem.kind === 'dropped') {
       const textOf = (sum: number) =>
         `the feed ${subject} has no room for more writers, and has deleted ${sum} unread entries, the last of ${problem.writer}: start its readers, raise bytesMax (--max), or give each writer a state folder`
@@ -255,15 +276,33 @@ export class FeedReports {
     this.#scope.lose('feed-may-repeat', 1, () => text, { subject: this.feed, severity: 'warning' })
   }
 
-  /** The reader's `schema` has refused an entry. */
+  /** The reader's `schema` has refused an entry, which will not come again. */
   handleInvalid(writer: string, failure: string, fate: InvalidFate): void {
-    const advice = fate === 'skipped' || fate === 'saved' ? '' : `. ${this.#asideAdvice}`
-    const textOf = (sum: number): string =>
-      `the reader of the feed ${this.feed} ${FATES[fate]} entries of ${writer} that its schema refuses, ${sum} so far: ${failure}${advice}`
+    const textOf = (sum: number): string => this.#describeInvalid(FATES[fate], writer, sum, failure)
     const topic = `${this.feed} ${writer} ${fate}`
-    if (fate !== 'saved') this.entries.missed++
+    if (fate === 'skipped') this.entries.missed++
     this.#scope.emitWarning('feed-invalid', textOf(1), { topic })
     this.#scope.lose('feed-invalid', 1, textOf, { subject: this.feed, topic })
+  }
+
+  /** The reader has set an entry aside. Nothing is lost, so the problem ends with noteSetAside(). */
+  handleSetAside(writer: string, failure: string): void {
+    const sum = (this.#asideCounts.get(writer) ?? 0) + 1
+    this.#asideCounts.set(writer, sum)
+    this.entries.missed++
+    const text = `${this.#describeInvalid('sets aside', writer, sum, failure)}. ${this.#asideAdvice}`
+    this.#scope.raise('feed-invalid', text, {
+      subject: this.feed,
+      topic: this.#asideTopicOf(writer),
+    })
+  }
+
+  #describeInvalid(verb: string, writer: string, sum: number, failure: string): string {
+    return `the reader of the feed ${this.feed} ${verb} entries of ${writer} that its schema refuses, ${sum} so far: ${failure}`
+  }
+
+  #asideTopicOf(writer: string): string {
+    return `${this.feed} ${writer} set-aside`
   }
 
   /** The reader has no room for another refused entry, and takes no more from its writer. */
@@ -279,10 +318,33 @@ export class FeedReports {
     this.#pauses.clear()
   }
 
+  /** Replaces the problems about entries that were set aside by one about those that remain. */
+  noteSetAside(count: number): void {
+    for (const writer of this.#asideCounts.keys())
+      this.#scope.settle('feed-invalid', this.#asideTopicOf(writer))
+    this.#asideCounts.clear()
+    if (count === 0) this.#scope.settle('feed-invalid', this.feed)
+    else this.#scope.note('feed-invalid', this.#describeSetAside(count), { subject: this.feed })
+  }
+
   /** Entries of earlier calls of read() stay set aside. */
   warnOfSetAside(count: number): void {
-    const text = `${count} entries of the feed ${this.feed} stay set aside until the schema accepts them, and commands until a person releases them. ${this.#asideAdvice}`
-    this.#scope.emitWarning('feed-invalid', text, { topic: this.feed })
+    this.#scope.emitWarning('feed-invalid', this.#describeSetAside(count), { topic: this.feed })
+  }
+
+  #describeSetAside(count: number): string {
+    return `${count} entries of the feed ${this.feed} stay set aside until the schema accepts them, and commands until a person releases them. ${this.#asideAdvice}`
+  }
+
+  /**
+   * The reader skips an entry because of its `expiresMs`.
+   * @param knownMs the least age that the entry has.
+   */
+  handleExpired(id: string, writer: string, knownMs: number, expiresMs: number): void {
+    this.entries.expired++
+    if (knownMs > expiresMs) return
+    const text = `the reader of the feed ${this.feed} skips the entry ${id} of ${writer}, and may skip more, because a reboot has hidden whether it is older than its expiresMs: append it again if it is still needed`
+    this.#scope.emitWarning('feed-age-unknown', text, { topic: `${this.feed} ${writer}` })
   }
 
   get #asideAdvice(): string {

@@ -574,9 +574,11 @@ export class ReadLoop {
   ): ArchivedEntry | Invalid | undefined {
     const { reports, accessControl } = this.#context
     const { to, expiresMs } = entry
-    const ageMs = age.isExact ? Math.round(age.ms + agedMs) : undefined
+    const id = formatId({ epoch, number, to })
+    const knownMs = Math.round(age.ms + agedMs)
+    const ageMs = age.isExact ? knownMs : undefined
     if (expiresMs !== undefined && (ageMs === undefined || ageMs > expiresMs)) {
-      reports.entries.expired++
+      reports.handleExpired(id, writer, knownMs, expiresMs)
       return undefined
     }
 
@@ -586,7 +588,6 @@ export class ReadLoop {
       return undefined
     }
 
-    const id = formatId({ epoch, number, to })
     const head = { id, writer, to, writtenAt, ageMs }
     const entryWith = (value: unknown): FeedEntry =>
       revoked === undefined ? { ...head, value } : { ...head, value, isRevoked: true }

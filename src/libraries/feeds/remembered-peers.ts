@@ -24,7 +24,6 @@ import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Lyre, ResettableTimer } from '../kit.ts'
 import type { FeedAccessControl } from './access-control.ts'
 import type { FeedBase } from './feed-base.ts'
-import { FirstVisit } from './first-visit.ts'
 import type { FeedSettings } from './options.ts'
 import { keyOf, type Member } from './peer-links.ts'
 import type { FeedReports } from './problem-reports.ts'
@@ -52,14 +51,12 @@ const NONE_REPLACED: SavedReplaced = { ids: [], folders: [] }
 export interface SavedPeerStates {
   readonly peers: SavedPeers | undefined
   readonly replaced: SavedReplaced
-  readonly firstVisit: FirstVisit
 }
 
 /** What one feed remembers of other nodes. */
 export class PeerStates {
   readonly acks: Acks
   readonly lostEntries: LostEntries
-  readonly firstVisit: FirstVisit
   /**
    * Called on a request to forget a reader, because the request may be about this node's own
    * reader.
@@ -100,15 +97,14 @@ export class PeerStates {
     accessControl: FeedAccessControl,
   ): Promise<SavedPeerStates> {
     const peers = await loadState(store.journal('peers'), decodePeers, feed)
-    const firstVisit = await FirstVisit.load(store)
-    if (!accessControl.rights.hasDevices) return { peers, firstVisit, replaced: NONE_REPLACED }
+    if (!accessControl.rights.hasDevices) return { peers, replaced: NONE_REPLACED }
     const replaced = await loadState(store.journal('replaced'), decodeReplaced, feed)
-    return { peers, firstVisit, replaced: replaced ?? NONE_REPLACED }
+    return { peers, replaced: replaced ?? NONE_REPLACED }
   }
 
   constructor(
     context: Pick<FeedBase, 'scope' | 'store' | 'settings' | 'reports' | 'accessControl'>,
-    { peers: saved, replaced, firstVisit }: SavedPeerStates,
+    { peers: saved, replaced }: SavedPeerStates,
   ) {
     const { hasDevices } = context.accessControl.rights
     this.acks = new Acks((it) => this.#handleDrop(it), hasDevices ? deviceOf : undefined)
@@ -124,8 +120,6 @@ export class PeerStates {
     for (const keeper of saved?.keepers ?? []) this.lostEntries.handleKeeper(keeper)
     for (const log of saved?.declarations ?? []) this.lostEntries.handleLog(log)
     for (const ack of saved?.acks ?? []) this.acks.put(ack, false)
-    this.firstVisit = firstVisit
-    if (saved && saved.acks.length + saved.keepers.length > 0) firstVisit.handleVisit()
     this.#replaced = new Set(replaced.ids)
     this.#savedReplaced = replaced
     const folders = new Set(replaced.folders)
@@ -164,7 +158,6 @@ export class PeerStates {
    * unless it announces the reader.
    */
   handleOwn(ack: Ack): void {
-    this.firstVisit.handleVisit()
     const key = ownKeyOf(ack)
     const before = this.#own.get(key)
     if (before !== undefined) this.#ownByOrigin.delete(ack.origin, before)

@@ -18,8 +18,8 @@ export interface FeedOptions<Value = unknown, Input = Value> {
   readonly schema?: StandardSchema<Input, Value> | undefined
   /**
    * How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. At
-   * least 64 KiB. Default: 64 MiB, but entries that a known reader lacks stay until the disk is
-   * nearly full, and up to 1 GiB wait for the first reader.
+   * least 64 KiB. Default: 64 MiB, but entries that a known reader lacks stay, and without a
+   * reader up to 1 GiB stay. When they nearly fill the disk, append() rejects.
    */
   readonly bytesMax?: number | undefined
   /**

@@ -172,18 +172,20 @@ interface Codes {
    * @see docs/reference/feeds.md#replace-a-reader
    */
   'feed-already-delivered': Code<'status' | 'event', 'warning'>
+  /** A reader has skipped an entry with `expiresMs`, because a reboot has hidden its age. */
+  'feed-age-unknown': Code<'event'>
   /**
    * A new or restored reader takes entries that may have been delivered to its name before.
    * @see docs/reference/feeds.md#replace-a-reader
    */
   'feed-may-repeat': Code<'status' | 'event', 'warning'>
   /**
-   * A feed with `whenFull: 'refuse'` is full of unread entries, and refuses new ones.
+   * A feed refuses new entries, because unread ones fill its disk or its limit.
    * @see docs/reference/feeds.md#options
    */
   'feed-full': Code<'status' | 'event', 'problem'>
   /**
-   * A feed is near its limit, and a known reader lacks its oldest entries, or it has had no reader.
+   * A feed is near its limit, and a known reader lacks its oldest entries, or it knows no reader.
    * @see docs/reference/feeds.md#options
    */
   'feed-behind': Code<'status' | 'event', 'problem'>

@@ -15,6 +15,7 @@ import { rangeAt } from '../../../protocol/feeds/ranges.ts'
 import { isSurelyPassed, Position } from '../../../protocol/feeds/read-position.ts'
 import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-ids.ts'
+import { progressIn, unreachedOf } from '../../../protocol/feeds/reader-progress.ts'
 import {
   bytesOnFullDisk,
   chooseVictim,
@@ -109,6 +110,18 @@ t.test('an entry is read when all expected readers have finished it (feeds.md 7.
     ['pi', 'AAAAAA', 'aa'].map((word) => matchesReader(ack(A, 1), word)),
     [true, true, false],
   )
+})
+
+t.test('a segment is delivered unless its readers have only jumped over it', async (t) => {
+  const readerWith = (last, passed) =>
+    progressIn(
+      { branchPositions: [{ epochRanges, ranges: [range(1, last)], passed }] },
+      epochRanges,
+    )
+  const unreachedWith = (...readers) => unreachedOf([range(1, 9)], readers)
+  t.same(unreachedWith(), [range(1, 9)])
+  t.same(unreachedWith(readerWith(20, [range(3, 4)])), [])
+  t.same(unreachedWith(readerWith(2, []), readerWith(20, [range(1, 15)])), [range(3, 9)])
 })
 
 t.test('a reader that has gone on is not forgotten (feeds.md 7.7)', async (t) => {

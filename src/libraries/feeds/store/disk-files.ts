@@ -160,10 +160,12 @@ export class DiskFiles implements Files {
     if (this.#latest?.name === name) this.#latest = undefined
   }
 
+  async isVolatile(): Promise<boolean> {
+    return (await this.#lyre.disk.whyVolatile?.(await this.#findFolder())) !== undefined
+  }
+
   async space(): ReturnType<Files['space']> {
-    const { disk } = this.#lyre
-    const folder = await this.#findFolder()
-    return (await disk.whyVolatile?.(folder)) ? undefined : await disk.spaceOf?.(folder)
+    return await this.#lyre.disk.spaceOf?.(await this.#findFolder())
   }
 
   async close(): Promise<void> {

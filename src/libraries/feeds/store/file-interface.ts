@@ -29,7 +29,9 @@ export interface Files {
   /** Syncs, if possible, what a killed process may have left unsynced. */
   settle(name: string): Promise<void>
   remove(name: string): Promise<void>
-  /** The space of the disk. Undefined if it is in memory, or if its space is unknown. */
+  /** Whether the files are only in memory, as on a RAM disk. */
+  isVolatile(): Promise<boolean>
+  /** The space of the disk. Undefined if it is unknown. */
   space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number } | undefined>
   close(): Promise<void>
 }
@@ -48,6 +50,7 @@ export function createMemoryFiles(): Files {
     append: async (name, _, bytes) =>
       void files.set(name, (files.get(name) ?? new Writer()).bytes(bytes)),
     overwrite: async (name, bytes) => void files.set(name, new Writer().bytes(bytes)),
+    isVolatile: async () => true,
     space: async () => undefined,
     unpad: async () => {},
     settle: async () => {},

@@ -4,18 +4,18 @@
 import { SetMap } from '../../../../protocol/base/set-map.ts'
 import type { Batch } from '../../../../protocol/feeds/batch.ts'
 import { ageAt } from '../../../../protocol/feeds/entry-ages.ts'
-import { countOf, intersect, subtract } from '../../../../protocol/feeds/ranges.ts'
+import { countOf, intersect, type Range, subtract } from '../../../../protocol/feeds/ranges.ts'
+import { unreachedOf } from '../../../../protocol/feeds/reader-progress.ts'
 import {
   BYTES_DEFAULT,
-  BYTES_UNVISITED,
+  BYTES_READERLESS,
   bytesOnFullDisk,
   chooseVictim,
-  defaultBytesFor,
   LOGS_MAX,
 } from '../../../../protocol/feeds/retention.ts'
 import { bytesOfBatch, isNext } from '../../../../protocol/feeds/segment.ts'
 import { codeOf, reserveOf } from '../../kit.ts'
-import { FeedFullError } from '../errors.ts'
+import { FeedFullError, isDiskFull } from '../errors.ts'
 import { Log, type LogContext, type LogState, type Segment } from './log.ts'
 import { newestOf } from './segment-reader.ts'
 import type { LogSummary, StoreOptions } from './types.ts'
@@ -24,12 +24,11 @@ import type { LogSummary, StoreOptions } from './types.ts'
 const UNSYNCED_BYTES_MAX = 1_024 * 1_024
 /** Entries beyond this share of `bytesMax` or `keepMs` are endangered. */
 const SAFE_SHARE = 3 / 4
-const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
 /** What a set of logs needs from its store. */
 export interface LogSetContext
   extends LogContext,
-    Pick<StoreOptions, 'readOf' | 'knowsReader' | 'isUnvisited' | 'origins'> {
+    Pick<StoreOptions, 'readOf' | 'knowsReader' | 'progressOf' | 'describeLag' | 'origins'> {
   readonly feed: string
   /** `Store.endBuffering()` sets it to 0. */
   syncMs: number
@@ -48,16 +47,17 @@ export class LogSet {
   /** The logs that were written since their last flush(). */
   readonly #written = new Set<Log>()
   #charge = 0
-  /** The free space beyond twice the reserve. Undefined if it is unknown, or of no concern. */
+  /** The free space beyond twice the reserve. Undefined in memory, and while it is of no concern. */
   #roomBytes: number | undefined
-  /** The limit that fits what the feed has kept for its first reader, or 0. */
-  #awaitedBytes = 0
+  /** The size at the opening, or when a reader was last known. Forgetting it deletes nothing. */
+  #heldBytes: number
   /** For each own log, the last entry that is near `keepMs`. */
   readonly #agedUpTo = new WeakMap<Log, number>()
 
   constructor(context: LogSetContext, states: readonly LogState[]) {
     this.#context = context
     for (const state of states) this.#list(this.#create(state))
+    this.#heldBytes = this.#charge
   }
 
   get logs(): readonly Log[] {
@@ -95,30 +95,45 @@ export class LogSet {
 
   /** See `Store.sparesUnread`. */
   get sparesUnread(): boolean {
-    if (this.#roomBytes === undefined) return false
-    return this.awaitsReader || (this.#context.knowsReader?.() ?? false)
+    return this.#roomBytes !== undefined
   }
 
   /** See `Store.awaitsReader`. */
   get awaitsReader(): boolean {
-    const { limits, isUnvisited } = this.#context
-    return this.#roomBytes !== undefined && !limits.keepsUnread && (isUnvisited?.() ?? false)
+    return this.sparesUnread && !this.#context.limits.keepsUnread && !this.#knowsReader
   }
 
   /** A store that has grown only by unread entries has never had a higher limit. */
   get bytesMax(): number {
     const { bytesMax, keepsUnread } = this.#context.limits
-    return this.sparesUnread && !keepsUnread
-      ? BYTES_DEFAULT
-      : Math.max(bytesMax, this.#awaitedBytes)
+    return this.sparesUnread && !keepsUnread ? BYTES_DEFAULT : bytesMax
   }
 
-  /** Measures the disk if the store is near the default limit. A failure keeps the last result. */
+  get #knowsReader(): boolean {
+    return this.#context.knowsReader?.() ?? false
+  }
+
+  /** Whether the store exceeds its default limit on a nearly full disk. */
+  get #isCrowded(): boolean {
+    return this.#roomBytes !== undefined && this.#roomBytes <= 0 && this.#charge > this.bytesMax
+  }
+
+  /** Measures the disk if the store is near a default limit. A failure keeps the last result. */
   async measure(): Promise<void> {
     const { limits, files } = this.#context
-    if (limits.isChosen || this.#charge <= BYTES_DEFAULT / 2) return
+    const isNear = this.#charge > BYTES_DEFAULT / 2 || this.size >= LOGS_MAX
+    if (limits.isChosen || !isNear || (await files.isVolatile())) return
     const space = await files.space().catch(() => undefined)
-    if (space !== undefined) this.#roomBytes = space.freeBytes - 2 * reserveOf(space.totalBytes)
+    this.#roomBytes = space
+      ? space.freeBytes - 2 * reserveOf(space.totalBytes)
+      : (this.#roomBytes ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** See `Store.isBlocked()`. */
+  async isBlocked(): Promise<boolean> {
+    if (!this.#isCrowded || this.#replaceable() !== undefined) return false
+    await this.measure()
+    return this.#isCrowded
   }
 
   get isPinned(): boolean {
@@ -147,10 +162,15 @@ export class LogSet {
     // still be copies to evict.
     if (isFull()) await this.#makeRoom(bytesMax - bytes, known)
     if (isFull()) {
+      const lag = this.#context.describeLag?.()
+      const advice = 'start a reader with a state folder, or raise bytesMax (--max)'
       throw new FeedFullError(
-        `the feed ${feed} is full of unread entries: start a reader with a state folder, or raise bytesMax (--max)`,
+        `the feed ${feed} is full of unread entries${lag ? `, because ${lag}` : `: ${advice}`}`,
       )
     }
+    if (this.#isCrowded && (await this.isBlocked()))
+      throw new FeedFullError(`the disk is nearly full, and ${this.#explainUnread()}`)
+    if (!source.isOwn && known === undefined) await this.#admitWriter()
 
     const empty = { since: batch.first, epochRanges: [], damaged: [], segments: [] }
     const log = known ?? this.#create({ ...source, ...empty, id: drawName(), stamp: now() })
@@ -163,58 +183,88 @@ export class LogSet {
 
     // Ignore a failed trim, because the batches are already stored. The next call reports the
     // failure.
-    const hasRolled = newest !== undefined && newest !== log.segments.at(-1)
+    const hasRolled = newest !== log.segments.at(-1)
     if (hasRolled) await this.measure()
-    await this.#makeRoom(bytesMax, log).catch(() => {})
-    if (hasRolled) await this.#keepReserve().catch(() => {})
+    await this.#makeRoom(this.bytesMax, log).catch(() => {})
+    if (hasRolled && this.#isCrowded) await this.#keepReserve().catch(() => {})
     if (this.awaitsReader) await this.#limitWait().catch(() => {})
-    else if (this.sparesUnread) this.#awaitedBytes = 0
+    else this.#heldBytes = this.#charge
     onChange(log.id)
   }
 
   /** Like trim(), but it leaves the unread entries that are spared (storage.md, section 7). */
   async #makeRoom(bytesMax: number, spared: Log | undefined): Promise<void> {
     if (!this.sparesUnread) return await this.trim(bytesMax, spared)
-    for (const log of this.#charge > bytesMax ? this.#shrinkable() : []) {
-      const isRead = (): boolean => this.#countUnread(log, lastOfOldest(log)) === 0
-      while (this.#charge > bytesMax && log.segments.length > 1 && isRead()) await log.dropOldest()
-    }
-    await this.trim(Number.POSITIVE_INFINITY, spared)
+    await this.#dropWhile(bytesMax, (log, last) => this.#countUnread(log, last) === 0)
+    await this.trim(Number.POSITIVE_INFINITY, spared, (log, last) => this.#isDelivered(log, last))
   }
 
-  /** Deletes one old segment for a new one, if the disk is nearly full (storage.md, section 7). */
+  /** Deletes finished segments until the logs fit into `bytesMax`, from the largest log first. */
+  async #dropWhile(bytesMax: number, mayLose: (log: Log, last: number) => boolean): Promise<void> {
+    for (const log of this.#charge > bytesMax ? this.#bySize() : []) {
+      while (this.#charge > bytesMax && log.segments.length > 1 && mayLose(log, lastOfOldest(log)))
+        await log.dropOldest()
+    }
+  }
+
+  /** @throws FeedFullError if a further log would end one that no reader has had. */
+  async #admitWriter(): Promise<void> {
+    if (!this.sparesUnread || this.size < LOGS_MAX) return
+    const { own } = this
+    const mayEnd = (log: Log): boolean =>
+      log !== own && !this.#isPinned(log, log.span.last) && this.#isDelivered(log, log.span.last)
+    if (this.logs.some(mayEnd)) return
+    const why = this.#explainUnread('give each writer a state folder')
+    throw new FeedFullError(`there is no room for more than ${LOGS_MAX} writers, and ${why}`)
+  }
+
+  /** Deletes one old segment for a new one on a nearly full disk (storage.md, section 7). */
   async #keepReserve(): Promise<void> {
-    if (!this.sparesUnread || (this.#roomBytes ?? 0) > 0 || this.#charge <= this.bytesMax) return
-    const log = this.#shrinkable().find((one) => !this.#isPinned(one))
+    const log = this.#replaceable()
     if (log === undefined) return
-    const count = this.#countUnread(log, lastOfOldest(log))
+    const count = this.#countWanted(log, lastOfOldest(log))
     await log.dropOldest()
     if (count > 0) this.#context.onProblem({ kind: 'crowded', writer: log.summary.writer, count })
   }
 
-  /** Bounds what waits for the first reader (storage.md, section 7). */
+  /** The largest log whose oldest segment may give way on a nearly full disk. */
+  #replaceable(): Log | undefined {
+    return this.#bySize().find(
+      (log) => !log.isEmpty && !this.#isPinned(log) && this.#isDelivered(log, lastOfOldest(log)),
+    )
+  }
+
+  /** Bounds what waits for a reader (storage.md, section 7). */
   async #limitWait(): Promise<void> {
-    this.#awaitedBytes = Math.min(BYTES_UNVISITED, defaultBytesFor(this.#charge))
-    if (this.#charge <= BYTES_UNVISITED) return
-    const countHeld = (): number =>
-      this.logs.reduce((sum, { summary }) => sum + countOf(summary.ranges), 0)
-    const before = countHeld()
-    await this.trim(BYTES_UNVISITED)
-    this.#context.onProblem({ kind: 'unvisited', count: before - countHeld() })
+    let count = 0
+    await this.#dropWhile(Math.max(BYTES_READERLESS, this.#heldBytes), (log, last) => {
+      if (!this.#isDelivered(log, last)) count += countOf(heldUpTo(log, last))
+      return true
+    })
+    if (count > 0) this.#context.onProblem({ kind: 'readerless', count })
   }
 
-  /** The logs that have a finished segment, the largest first. */
-  #shrinkable(): Log[] {
-    const logs = this.logs.filter(({ segments }) => segments.length > 1)
-    return logs.sort((one, other) => other.charge - one.charge)
+  #explainUnread(remedy = 'free the disk'): string {
+    const { feed, describeLag } = this.#context
+    const lag =
+      describeLag?.(remedy) ??
+      `it knows no reader with a state folder: start one, ${remedy}, or set a low bytesMax (--max)`
+    return `the feed ${feed} keeps its unread entries, because ${lag}`
   }
 
-  /** The size of the segments that have an unread entry. */
+  /** The largest log comes first. */
+  #bySize(): Log[] {
+    return this.logs.toSorted((one, other) => other.charge - one.charge)
+  }
+
+  /** The size of the segments that a known reader lacks or, without one, that no reader has had. */
   #unreadBytesOf({ segments, span, summary }: Log): number {
     const unread = subtract(summary.ranges, this.#context.readOf(summary))
+    const readers = this.#knowsReader ? [] : (this.#context.progressOf?.(summary) ?? [])
     return segments.reduce((sum, { first, size }, index) => {
-      const end = segments[index + 1]?.first ?? span.last + 1
-      return unread.some((range) => range.first < end && range.last >= first) ? sum + size : sum
+      const last = (segments[index + 1]?.first ?? span.last + 1) - 1
+      const lacking = unreachedOf(intersect(unread, [{ first, last }]), readers)
+      return lacking.length > 0 ? sum + size : sum
     }, 0)
   }
 
@@ -319,9 +369,20 @@ export class LogSet {
     for (const logs of [this.#own, this.#written]) logs.delete(log)
   }
 
-  #countUnread({ summary }: Log, last: number): number {
-    const held = intersect(summary.ranges, [{ first: 1, last }])
-    return countOf(subtract(held, this.#context.readOf(summary)))
+  #countUnread(log: Log, last: number): number {
+    return countOf(subtract(heldUpTo(log, last), this.#context.readOf(log.summary)))
+  }
+
+  /** Like #countUnread(), but without a known reader, entries that a reader has had count as read. */
+  #countWanted(log: Log, last: number): number {
+    return !this.#knowsReader && this.#isDelivered(log, last) ? 0 : this.#countUnread(log, last)
+  }
+
+  /** Whether each entry up to a number has reached at least one reader. */
+  #isDelivered(log: Log, last: number): boolean {
+    const { readOf, progressOf } = this.#context
+    const unread = subtract(heldUpTo(log, last), readOf(log.summary))
+    return unreachedOf(unread, progressOf?.(log.summary) ?? []).length === 0
   }
 
   /** Whether entries up to a number must not be deleted (storage.md 7.3). */
@@ -333,40 +394,60 @@ export class LogSet {
   async #end(log: Log): Promise<void> {
     const { onChange, onProblem } = this.#context
     const { writer } = log.summary
-    const count = this.#countUnread(log, log.span.last)
+    const count = this.#countWanted(log, log.span.last)
     await log.end()
     this.#unlist(log)
     if (count > 0) onProblem({ kind: 'dropped', writer, count })
     onChange(log.id)
   }
 
-  /**
-   * On a full disk, deletes old entries and retries once. Unread ones are deleted only down to half
-   * the store (storage.md 7.4).
-   */
+  /** On a full disk, deletes old entries and tries again, while some may go (storage.md 7.4). */
   async #retryOnFullDisk(log: Log, bytes: number, write: () => Promise<void>): Promise<void> {
-    try {
-      await write()
-    } catch (error) {
-      if (!DISK_FULL.includes(codeOf(error))) throw error
-      const { limits, onProblem } = this.#context
-      const before = this.#charge
-      const floor = Math.max(before, limits.fullBytes) / 2
-      const restOf = (victim: Log, isWhole: boolean) =>
-        this.#charge - (isWhole ? victim.charge : (victim.segments[0] as Segment).size)
-      const mayLose = (victim: Log, last: number, isWhole: boolean) =>
-        // Keep a log's last segment, because dropping it means writing a header first, and the disk
-        // has no space for that.
-        (isWhole || victim.segments.length > 1) &&
-        (restOf(victim, isWhole) >= floor || this.#countUnread(victim, last) === 0)
-      const bytesMax = bytesOnFullDisk(before, bytes + log.unsyncedBytes)
-      await this.trim(bytesMax, log, mayLose).catch(() => {})
-      if (this.#charge >= before) throw error
-      limits.handleFullDisk(before)
-      onProblem({ kind: 'shrunk', bytes: before })
-      await write()
+    const { files, limits, onProblem } = this.#context
+    for (let isRetry = false; ; isRetry = true) {
+      try {
+        return await write()
+      } catch (error) {
+        if (!isDiskFull(error)) throw error
+        const isVolatile = await files.isVolatile()
+        if (isVolatile && isRetry) throw error
+
+        const before = this.#charge
+        const bytesMax = bytesOnFullDisk(before, bytes + log.unsyncedBytes)
+        const floor = isVolatile ? Math.max(before, limits.fullBytes) / 2 : Number.POSITIVE_INFINITY
+        await this.#shrink(bytesMax, floor, log).catch(() => {})
+        if (this.#charge >= before) throw this.#explainFullDisk(error as Error)
+        limits.handleFullDisk(before)
+        onProblem({ kind: 'shrunk', bytes: before })
+      }
     }
   }
+
+  /** Deletes entries down to `bytesMax`, but unread ones only while `floor` bytes remain. */
+  async #shrink(bytesMax: number, floor: number, spared: Log): Promise<void> {
+    const isRead = (log: Log, last: number): boolean =>
+      !this.#isPinned(log, last) && this.#countWanted(log, last) === 0
+    const restOf = (log: Log, isWhole: boolean): number =>
+      this.#charge - (isWhole ? log.charge : (log.segments[0] as Segment).size)
+    const mayLose = (log: Log, last: number, isWhole: boolean): boolean =>
+      // Keep a log's last segment, because dropping it means writing a header first, and the disk
+      // has no space for that.
+      (isWhole || log.segments.length > 1) && (restOf(log, isWhole) >= floor || isRead(log, last))
+    await this.#dropWhile(bytesMax, isRead)
+    await this.trim(bytesMax, spared, mayLose)
+  }
+
+  /** Keeps the code of the disk's error, and names the readers that lack entries. */
+  #explainFullDisk(error: Error): Error {
+    if (this.logs.every((log) => this.#countWanted(log, log.span.last) === 0)) return error
+    const code = codeOf(error)
+    const message = `the disk is full (${code}), and ${this.#explainUnread()}`
+    return Object.assign(new Error(message, { cause: error }), { code })
+  }
+}
+
+function heldUpTo({ summary }: Log, last: number): Range[] {
+  return intersect(summary.ranges, [{ first: 1, last }])
 }
 
 function chargeOf(logs: readonly Log[]): number {

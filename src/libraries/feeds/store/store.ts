@@ -140,6 +140,15 @@ class FileStore implements Store {
     return this.#limits
   }
 
+  isBlocked(): Promise<boolean> {
+    return this.#logSet.isBlocked()
+  }
+
+  async hasFreeSpace(): Promise<boolean> {
+    const space = await this.#context.files.space().catch(() => undefined)
+    return space !== undefined && space.freeBytes >= this.#context.segmentBytes()
+  }
+
   endangered(): LogSummary[] {
     return this.#logSet.endangered()
   }

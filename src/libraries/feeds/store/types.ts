@@ -4,6 +4,7 @@ import type { Batch, Entry } from '../../../../protocol/feeds/batch.ts'
 import type { Stamp } from '../../../../protocol/feeds/entry-ages.ts'
 import type { EpochRange } from '../../../../protocol/feeds/epoch-ranges.ts'
 import type { Range } from '../../../../protocol/feeds/ranges.ts'
+import type { ReaderProgress } from '../../../../protocol/feeds/reader-progress.ts'
 
 /** A problem that the store survived, but that the user should know about. */
 export type StoreProblem =
@@ -15,10 +16,10 @@ export type StoreProblem =
   | { readonly kind: 'mended'; readonly action: string }
   /** The disk is full, and the store has deleted entries to free space. */
   | { readonly kind: 'shrunk'; readonly bytes: number }
-  /** The disk is nearly full, so a new segment has replaced one with unread entries. */
+  /** The disk is nearly full, so a new segment has replaced one that a reader still lacks. */
   | { readonly kind: 'crowded'; readonly writer: string; readonly count: number }
-  /** The feed has never had a reader, and has reached the most that it keeps for one. */
-  | { readonly kind: 'unvisited'; readonly count: number }
+  /** The feed knows no reader, and has reached the most that it keeps for one. */
+  | { readonly kind: 'readerless'; readonly count: number }
   /** A log with unread entries was deleted entirely, so no reader will get a gap for them. */
   | { readonly kind: 'dropped'; readonly writer: string; readonly count: number }
 
@@ -57,8 +58,13 @@ export interface StoreOptions extends GivenLimits {
   readonly readOf: (log: LogSummary) => readonly Range[]
   /** Whether any reader is expected. Default: none is. */
   readonly knowsReader?: (() => boolean) | undefined
-  /** Whether the feed has never had a reader, a keeper or a look. Default: it has. */
-  readonly isUnvisited?: (() => boolean) | undefined
+  /** How far each reader is whose entries count as delivered. Default: there is none. */
+  readonly progressOf?: ((log: LogSummary) => readonly ReaderProgress[]) | undefined
+  /**
+   * Names the readers that hold up deletion, and says what to do. Undefined if none is behind.
+   * @param remedy what makes room without those readers. Default: a higher limit.
+   */
+  readonly describeLag?: ((remedy?: string) => string | undefined) | undefined
   /** Creates and recognizes the origins that this node may append to. Default: any origin. */
   readonly origins?: OwnOrigins | undefined
 }
@@ -136,10 +142,14 @@ export interface Store {
   readonly stamp: Stamp
   /** Whether the oldest own entries have to stay, because they are unread. */
   readonly isPinned: boolean
+  /** Measures the disk. Whether it is nearly full, and the store has nothing that may give way. */
+  isBlocked(): Promise<boolean>
+  /** Whether the disk is known to have room for a segment. */
+  hasFreeSpace(): Promise<boolean>
   readonly limits: { readonly keepsUnread: boolean; readonly keepMs: number }
   /** Whether unread entries stay beyond the default limit (storage.md, section 7). */
   readonly sparesUnread: boolean
-  /** Whether they stay because the feed waits for its first reader. */
+  /** Whether they stay because the feed waits for a reader. */
   readonly awaitsReader: boolean
   /** The logs that are near a limit, with only the entries that it would delete next. */
   endangered(): LogSummary[]
@@ -160,7 +170,7 @@ export interface Store {
   /**
    * Stores a copy of another writer's batch. Call it for all available batches before awaiting, so
    * that they share one sync. A batch that is too large for `bytesMax` counts as deleted by
-   * retention. Rejects with the error of the disk.
+   * retention. Rejects with the error of the disk, or with a FeedFullError.
    */
   keep(origin: string, writer: string, batch: Batch): Promise<void>
   /**

@@ -1,4 +1,4 @@
-/** What a feed keeps before it has had a reader. */
+/** What a feed keeps while it knows no reader. */
 
 import t from 'tap'
 import { skipDigest } from '../../../support/digest.ts'
@@ -7,10 +7,9 @@ import { Farm } from './farm.ts'
 const MIB = 2 ** 20
 const photos = (count) => Array(count).fill(new Uint8Array(250_000))
 
-/** On a disk of unknown size, the limit is fixed. */
-function farmWithDisk() {
+function farmWithDisk(bytesMax = 32_000 * MIB) {
   const farm = new Farm()
-  farm.disk('trap').bytesMax = 32_000 * MIB
+  farm.disk('trap').bytesMax = bytesMax
   return farm
 }
 
@@ -31,7 +30,7 @@ t.test('a feed keeps and reports its entries until a reader comes, despite a loo
   await farm.run(2_000)
   t.match(trap.warnings, {
     length: 1,
-    0: { code: 'feed-behind', text: /never had a reader/ },
+    0: { code: 'feed-behind', text: /knows no reader/ },
   })
 
   await look(farm, { memory: true })
@@ -49,14 +48,25 @@ for (const [visitor, visit] of Object.entries({
     await farm.until(feed.forgetReader('guest'))
   },
 })) {
-  t.test(`after ${visitor}, a feed keeps 64 MiB, even after a restart`, async (t) => {
+  t.test(`after ${visitor}, a feed still keeps more than 64 MiB`, async (t) => {
+    skipDigest(t)
     const farm = farmWithDisk()
-    const before = await farm.open('trap')
-    await visit(farm, before)
-    await before.stop()
     const trap = await farm.open('trap')
+    await visit(farm, trap)
     await trap.appendEach(photos(280))
-    await farm.run(2_000)
-    t.same([trap.feed.status().bytes <= 64 * MIB, trap.codes()], [true, []])
+    t.equal(trap.feed.status().entries, 280)
   })
 }
+
+t.test('a connected reader with memory lets a feed go on with a small disk', async (t) => {
+  skipDigest(t)
+  const farm = farmWithDisk(100 * MIB)
+  const trap = await farm.open('trap')
+  const display = await farm.reader('display', { memory: true })
+  for (let round = 1; round <= 9; round++) {
+    await trap.appendEach(photos(50))
+    await display.has(50 * round)
+  }
+  await farm.run(2_000)
+  t.same([display.values.length, trap.lyre.problems()], [450, []])
+})

@@ -92,3 +92,14 @@ t.test('the sample of these files opens', async (t) => {
     ],
   )
 })
+
+t.test('the problem lasts while entries are set aside', async (t) => {
+  const { farm } = await refuse([['a'], ['b', { to: 'robot' }]])
+  const robot = await farm.reader('robot')
+  await farm.run(1_000)
+  t.match(robot.lyre.problems(), { length: 1, 0: { code: 'feed-invalid', text: /^1 entries/ } })
+
+  const [{ id }] = await farm.until(robot.feed.listSetAside())
+  await farm.until(robot.feed.discard([id]))
+  t.same(robot.lyre.problems(), [])
+})

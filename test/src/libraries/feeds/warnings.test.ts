@@ -41,6 +41,43 @@ t.test('the error of a full feed names the reader', async (t) => {
   })
 })
 
+t.test('the error of a full disk names the reader, and its problem ends with room', async (t) => {
+  const { farm, bed } = await withAbsentReader()
+  await bed.appendEach(kilobytes(200))
+  farm.disk('bed').bytesMax = farm.bytesOn('bed')
+  await t.rejects(bed.appendEach(kilobytes(20)), {
+    code: 'ENOSPC',
+    message: /logger is behind: start it, or free the disk.*lyre feed forget farm logger/,
+  })
+  t.match(bed.lyre.problems(), [{ code: 'feed-unwritten' }])
+
+  farm.disk('bed').bytesMax = 2 ** 30
+  await farm.run(10_000)
+  t.same(bed.lyre.problems(), [])
+})
+
+for (const [expiresMs, codes] of [
+  [600_000, ['feed-age-unknown']],
+  [5_000, []],
+]) {
+  t.test(
+    `after a reboot, an entry of 10 s with expiresMs ${expiresMs} warns of [${codes}]`,
+    async (t) => {
+      const farm = new Farm()
+      const panel = await farm.open('panel')
+      await panel.append('open', { expiresMs })
+      await farm.run(10_000)
+      await panel.append('last')
+      panel.cut()
+      await farm.open('panel')
+      const valve = await farm.reader('valve')
+      await valve.has(1)
+      await farm.run(1_000)
+      t.same([valve.values, valve.codes(), valve.lyre.problems()], [['last'], codes, []])
+    },
+  )
+}
+
 t.test('a writer warns at its stop only if none of its entries was fetched', async (t) => {
   const { farm, bed } = await withAbsentReader()
   await bed.append('second')

@@ -52,8 +52,9 @@ t.test('a store that keeps unread entries refuses new ones (storage.md 7.3)', as
 })
 
 for (const syncMs of [0, 1_000]) {
-  t.test(`a small disk is a limit, with syncMs ${syncMs} (storage.md 7.4)`, async (t) => {
+  t.test(`a small disk limits what is read, with syncMs ${syncMs} (storage.md 7.4)`, async (t) => {
     const pi = new Machine()
+    pi.read = [{ first: 1, last: 100 }]
     pi.disk.bytesMax = 300_000
     await pi.open({ syncMs })
     const all = texts(100, 10_000)
@@ -68,16 +69,34 @@ for (const syncMs of [0, 1_000]) {
 }
 
 t.test(
-  'a disk that others fill costs at most half of the unread entries (storage.md 7.4)',
+  'a RAM disk that others fill costs at most half of the unread entries (storage.md 7.4)',
   async (t) => {
     const pi = new Machine()
+    pi.isVolatile = true
     await pi.open()
     await pi.append(...texts(100, 10_000))
     pi.disk.isFull = true
     for (const text of texts(20, 10_000)) await t.rejects(pi.append(text), { code: 'ENOSPC' })
-    t.ok(countIn(pi) >= 50, `${countIn(pi)} are left`)
+    t.ok(countIn(pi) >= 50 && countIn(pi) < 100, `${countIn(pi)} are left`)
   },
 )
+
+for (const bytesMax of [undefined, 2 ** 24]) {
+  t.test(
+    `a full disk costs only read entries, with bytesMax ${bytesMax} (storage.md 7.4)`,
+    async (t) => {
+      const pi = new Machine()
+      await pi.open({ bytesMax })
+      await pi.append(...texts(100, 10_000))
+      pi.read = [{ first: 1, last: 40 }]
+      pi.disk.isFull = true
+      await t.rejects(pi.append('x'.repeat(10_000)), { code: 'ENOSPC' })
+      t.ok(countIn(pi) >= 60 && countIn(pi) < 75, `${countIn(pi)} are left`)
+      pi.disk.isFull = false
+      t.has(await pi.append('next'), [{ number: 101 }])
+    },
+  )
+}
 
 t.test('a copy that ends with unread entries is reported (storage.md 7.2)', async (t) => {
   const pi = new Machine()

@@ -29,6 +29,8 @@ export class Machine {
   afterRemoval = (): unknown => undefined
   /** Replaces that of the disk. */
   spaceOf = undefined
+  /** Whether the disk is in memory. */
+  isVolatile = false
 
   constructor(seed = 1) {
     this.simulation = new Simulation({ seed })
@@ -52,6 +54,7 @@ export class Machine {
       ...lyre.disk,
       rm,
       spaceOf: this.spaceOf ?? lyre.disk.spaceOf,
+      whyVolatile: async () => (this.isVolatile ? 'it is a tmpfs' : undefined),
       open: (...args) => this.#openFile(lyre.disk, args),
     }
     const node = {

@@ -4,7 +4,6 @@ import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'
 import { decodeReplaced } from '../../../../../protocol/feeds/saved-state.ts'
-import { FirstVisit } from '../../../../../src/libraries/feeds/first-visit.ts'
 import { wholeList } from '../../../../support/list-patterns.ts'
 import { Machine } from './machine.ts'
 
@@ -48,10 +47,10 @@ t.test('a segment that ends in padding opens whole, and goes on', async (t) => {
   t.same([await pi.texts(), pi.problems], [['"one"', '"two"', 'three'], []])
 })
 
-t.test('a feed that has had a look remembers it', async (t) => {
+t.test('a feed with the journal of a visit opens whole', async (t) => {
   const pi = machineWith('feeds-visited')
-  const { hasHappened } = await pi.wait(FirstVisit.load(await pi.open()))
-  t.same([hasHappened, await pi.texts(), pi.problems], [true, ['"fox"'], []])
+  await pi.open()
+  t.same([await pi.texts(), pi.problems], [['"fox"'], []])
 })
 
 t.test('the replaced devices are read with the folders of the known readers', async (t) => {
