@@ -10,6 +10,7 @@ import {
   expiredFormOf,
   type Hash,
   type Head,
+  hasMissed,
   hasSeen,
   hasValue,
   headOf,
@@ -222,6 +223,12 @@ export class EntryTable {
     }
   }
 
+  /** Lets one of the entries expire at this time, instead of later. */
+  endAt(entry: Entry, at: number): void {
+    entry.expiresAt = Math.min(entry.expiresAt, at)
+    this.#sweepAt = Math.min(this.#sweepAt, at)
+  }
+
   /** @returns whether an entry has expired. */
   handleTimeout(now: number): boolean {
     this.losers.handleTimeout(now)
@@ -263,8 +270,9 @@ export class EntryTable {
    */
   #isConflict(kept: Entry, lost: Entry): boolean {
     if (isAlike(kept, lost) || this.#conflicts.has(writeIdOf(lost))) return false
+    if (hasMissed(kept, lost)) return true
     // If the winner lists too few writers, they have probably seen a write that others had too.
-    return !(hasSeen(kept, lost) ?? !this.ownWrites.isUnconfirmed(lost))
+    return hasSeen(kept, lost) === undefined && this.ownWrites.isUnconfirmed(lost)
   }
 
   #compare(kept: Entry, lost: Entry, now: number): void {

@@ -71,6 +71,8 @@ export interface Entry {
   isChecked: boolean
   /** The number of this write among those of this node. Missing if another node wrote it. */
   serial?: number
+  /** How long this node was off while it had the entry. Missing if it never was. */
+  downtimeMs?: number
 }
 
 export function pack(bytes: Uint8Array): Packed {
@@ -232,6 +234,14 @@ export function hasSeen(entry: Entry, other: Entry): boolean | undefined {
   if (listed !== undefined) return listed.writes >= earlier.writes
   const isCutOff = seen.length === SEEN_MAX && seen.every((write) => write.writes > earlier.writes)
   return isCutOff ? undefined : false
+}
+
+/**
+ * Whether the writer of `entry` has not known `other`. If its `seen` list is too short to show
+ * that, the wall clocks tell: a writer has hardly seen a later write.
+ */
+export function hasMissed(entry: Entry, other: Entry): boolean {
+  return !(hasSeen(entry, other) ?? headOf(other).writtenAt <= headOf(entry).writtenAt)
 }
 
 /** Whether two entries leave a key in the same state, so that neither loses anything. */

@@ -3,7 +3,12 @@
 // Spec: maps.md 9.
 
 import { fromHex, Reader, toHex, Writer } from '../base/bytes.ts'
-import { recordsIn, type StoredRecord, writeRecord } from '../base/checksummed-records.ts'
+import {
+  FRAME_BYTES,
+  recordsIn,
+  type StoredRecord,
+  writeRecord,
+} from '../base/checksummed-records.ts'
 import { WireError } from '../base/errors.ts'
 import { folderNameOf } from '../feeds/storage.ts'
 import { type Entry, type Hash, readEntry, writeEntry } from './entry.ts'
@@ -15,12 +20,15 @@ const CLOCK = 1
 const ENTRY = 2
 const CHECKED_ENTRY = 3
 const SEAL = 4
+export const SEAL_BYTES = FRAME_BYTES + 1
 
 /** The clock of a map at one instant of a machine. All numbers are whole milliseconds. */
 export interface Reading {
   readonly bootId: string
   readonly uptimeMs: number
   readonly now: number
+  /** The wall clock. Missing in the files of release 0.13 and earlier. */
+  readonly wall?: number
 }
 
 /** The record with which each sync begins. */
@@ -78,7 +86,7 @@ export class ParsedMapFile {
     if (content === SEAL) this.damageCount = this.#gapCount
     else if ('key' in content) this.entries.push(content)
     else {
-      const { confirmed = 0, ...reading } = content
+      const { confirmed, ...reading } = content
       this.reading = reading
       this.confirmed = Math.max(this.confirmed, confirmed)
     }
@@ -115,7 +123,7 @@ export function resume(last: Reading | undefined, bootId: string, uptimeMs: numb
 export function encodeBatch(
   file: string,
   offset: number,
-  { bootId, uptimeMs, now, confirmed }: Checkpoint,
+  { bootId, uptimeMs, now, wall, confirmed }: Checkpoint,
   entries: Iterable<Entry>,
 ): Uint8Array {
   const records = new Writer()
@@ -125,11 +133,14 @@ export function encodeBatch(
     body.clear()
   }
   body.u8(CLOCK).bytes(fromHex(bootId)).u64(uptimeMs).u64(now)
-  if (confirmed) body.u64(confirmed)
+  if (confirmed || wall !== undefined) body.u64(confirmed ?? 0)
+  if (wall !== undefined) body.u64(wall)
   add()
   for (const entry of entries) {
     writeEntry(body.u8(entry.isChecked ? CHECKED_ENTRY : ENTRY), entry, 0)
-    if (entry.serial !== undefined) body.u64(entry.serial)
+    const { serial, downtimeMs } = entry
+    if (serial !== undefined || downtimeMs !== undefined) body.u64(serial ?? 0)
+    if (downtimeMs !== undefined) body.u64(downtimeMs)
     add()
   }
   return records.finish()
@@ -140,7 +151,10 @@ export function encodeSeal(file: string, offset: number): Uint8Array {
   return writeRecord(new Writer(), file, offset, Uint8Array.of(SEAL)).finish()
 }
 
-function readRecord(hash: Hash, body: Uint8Array): Entry | Checkpoint | typeof SEAL | undefined {
+function readRecord(
+  hash: Hash,
+  body: Uint8Array,
+): Entry | (Reading & { readonly confirmed: number }) | typeof SEAL | undefined {
   try {
     const reader = new Reader(body, RULE)
     const type = reader.u8()
@@ -148,12 +162,14 @@ function readRecord(hash: Hash, body: Uint8Array): Entry | Checkpoint | typeof S
     if (type === CLOCK) {
       const bootId = toHex(reader.bytes(BOOT_BYTES))
       const reading = { bootId, uptimeMs: reader.u64(), now: reader.u64() }
-      return reader.left === 0 ? reading : { ...reading, confirmed: reader.u64() }
+      const confirmed = reader.left === 0 ? 0 : reader.u64()
+      return { ...reading, confirmed, ...(reader.left > 0 && { wall: reader.u64() }) }
     }
     if (type !== ENTRY && type !== CHECKED_ENTRY) return undefined
     const entry = readEntry(hash, body, reader, 0)
     entry.isChecked = type === CHECKED_ENTRY
     if (reader.left > 0) entry.serial = reader.u64()
+    if (reader.left > 0) entry.downtimeMs = reader.u64()
     return entry
   } catch (error) {
     if (error instanceof WireError) return undefined

@@ -18,6 +18,7 @@ import {
 } from './entry.ts'
 import type { EntryTable } from './entry-table.ts'
 import { encodeSeal } from './file-format.ts'
+import type { Loser } from './losers.ts'
 
 const LOSER = 5
 
@@ -32,14 +33,28 @@ export function loserFileNameOf(map: string): string {
   return `${folderNameOf(map)}.conflicts`
 }
 
-export function encodeLosers(file: string, table: EntryTable): Uint8Array {
+/**
+ * The records of some losers, and the seal behind them.
+ * @param offset where they begin in the file.
+ */
+export function encodeLosers(
+  file: string,
+  table: EntryTable,
+  losers: Iterable<Loser> = table.losers.all(),
+  offset = 0,
+): Uint8Array {
   const records = new Writer()
-  for (const { entry, endsAt } of table.losers.all()) {
-    const winnerId = writeIdOf(table.get(entry.key) as Entry)
-    const body = new Writer().u8(LOSER).u64(Math.ceil(endsAt)).bytes(unpack(winnerId))
-    writeRecord(records, file, records.size, writeEntry(body, entry, 0).finish())
+  for (const loser of losers) {
+    const body = new Writer().u8(LOSER).u64(Math.ceil(loser.endsAt))
+    body.bytes(unpack(winnerIdOf(table, loser)))
+    writeRecord(records, file, offset + records.size, writeEntry(body, loser.entry, 0).finish())
   }
-  return records.bytes(encodeSeal(file, records.size)).finish()
+  return records.bytes(encodeSeal(file, offset + records.size)).finish()
+}
+
+/** The write that the map has for the key of a loser. */
+export function winnerIdOf(table: EntryTable, { entry }: Loser): Packed {
+  return writeIdOf(table.get(entry.key) as Entry)
 }
 
 /** Yields the losers of a file one by one, and undefined for each place that is damaged. */

@@ -3,7 +3,7 @@
 // Spec: maps.md 11.
 
 import { NEVER } from '../base/time.ts'
-import { type Entry, hasExpired, hasSeen, isAlike, sizeOf, writeIdOf } from './entry.ts'
+import { type Entry, hasExpired, hasMissed, hasSeen, isAlike, sizeOf, writeIdOf } from './entry.ts'
 
 export const LOSER_MS = 30 * 86_400_000
 export const LOSER_BYTES_MAX = 8 * 2 ** 20
@@ -88,7 +88,7 @@ export class Losers {
   /** Ends the conflicts of a key that is written again. An expiry or a third rival does not. */
   handleChange(entry: Entry, replaced: Entry): void {
     if (!this.#byKey.has(entry.key) || writeIdOf(entry) === writeIdOf(replaced)) return
-    const isRival = hasSeen(entry, replaced) === false
+    const isRival = hasMissed(entry, replaced)
     const isSettled = ({ entry: lost }: Loser): boolean =>
       !isRival || isAlike(entry, lost) || hasSeen(entry, lost) === true
     this.#drop(entry.key, isSettled)

@@ -34,10 +34,15 @@ type TokenHandler = (start: number, end: number, depth: number) => void
 /**
  * Parses JSON in UTF-8. If it has more than `bytesMax` bytes, each long `{"base64":...}` and each
  * long text in the field `content` is a Uint8Array in the result, and does not count.
+ * @param remedy the advice if it exceeds `bytesMax`.
  * @throws SyntaxError if it is no JSON. UsageError if it exceeds a limit, or has a number that
  *   would lose digits.
  */
-export function parseJson(given: Uint8Array, bytesMax: number): unknown {
+export function parseJson(
+  given: Uint8Array,
+  bytesMax: number,
+  remedy = '--json-bytes-max raises it',
+): unknown {
   const whole = asBuffer(given)
   const frames: Uint8Array[] = []
   const json = whole.length > bytesMax ? takeFrames(whole, frames) : whole
@@ -45,7 +50,7 @@ export function parseJson(given: Uint8Array, bytesMax: number): unknown {
   const excess = jsonExcess(size, bytesMax)
   if (excess !== undefined) {
     const canRaise = jsonExcess(size, Number.POSITIVE_INFINITY) === undefined
-    throw new UsageError(`this JSON has ${excess}${canRaise ? '; --json-bytes-max raises it' : ''}`)
+    throw new UsageError(`this JSON has ${excess}${canRaise ? `; ${remedy}` : ''}`)
   }
   const putBack = (_: string, value: unknown): unknown =>
     typeof value === 'string' && value.startsWith(PLACEHOLDER)

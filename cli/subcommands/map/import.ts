@@ -124,7 +124,7 @@ async function readFile(
     const counted = Readable.from(withinKeyLimit(decoded, name))
     const text = await readText(counted, { name, lengthMax: BACKUP_LENGTH_MAX, signal })
     bytes = Buffer.from(text)
-    json = parseJson(bytes, BACKUP_LENGTH_MAX)
+    json = parseJson(bytes, BACKUP_LENGTH_MAX, 'divide it among several maps')
   } catch (error) {
     if (error instanceof UsageError || signal.aborted) throw error
     throw new UsageError(sanitize(`cannot read ${name}: ${(error as Error).message}`))

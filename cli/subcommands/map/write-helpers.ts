@@ -138,8 +138,18 @@ export async function writeAll(
 ): Promise<void> {
   const write = ({ key, value, expiresInMs: expiresMs = Infinity }: Write): Promise<void> =>
     value === undefined ? map.delete(key) : map.set(key, value, { expiresMs })
-  await unlessAborted(Promise.all(writes.map(write)).catch(explainTimeout), signal)
+  // Values that shrink go first, because the others may need their room.
+  const ordered = writes
+    .map((one) => ({ one, grows: bytesOf(one.value) > bytesOf(map.get(one.key)) }))
+    .sort((first, second) => Number(first.grows) - Number(second.grows))
+  const writing = Promise.all(ordered.map(({ one }) => write(one)))
+  await unlessAborted(writing.catch(explainTimeout), signal)
   signal.throwIfAborted()
+}
+
+/** The size that counts for the limit of a map. */
+function bytesOf(value: unknown): number {
+  return value instanceof Uint8Array ? value.length : Buffer.byteLength(JSON.stringify(value) ?? '')
 }
 
 /**

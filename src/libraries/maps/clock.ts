@@ -1,7 +1,9 @@
 // The clock by which the entries of a map expire. It continues across restarts, and stands still
-// while the machine is off.
+// while the machine is off. Entries count that time by themselves.
 // Spec: maps.md 8.
 
+import { leftMsOf } from '../../../protocol/maps/downtime.ts'
+import type { Entry } from '../../../protocol/maps/entry.ts'
 import { type Reading, resume } from '../../../protocol/maps/file-format.ts'
 import type { NodeClock } from '../kit.ts'
 
@@ -28,8 +30,15 @@ export class MapClock {
     return Math.ceil(at) - this.#aheadMs
   }
 
+  /** The time until an entry expires. */
+  leftMsOf(entry: Entry): number {
+    return leftMsOf(entry, this.now(), this.#clock.wall())
+  }
+
   reading(): Reading {
     const uptimeMs = Math.floor(this.#clock.uptime())
-    return { bootId: this.#clock.bootId(), uptimeMs, now: Math.max(0, uptimeMs + this.#aheadMs) }
+    const now = Math.max(0, uptimeMs + this.#aheadMs)
+    const wall = Math.max(0, Math.floor(this.#clock.wall()))
+    return { bootId: this.#clock.bootId(), uptimeMs, now, wall }
   }
 }

@@ -55,10 +55,10 @@ export class MapFile {
    */
   #end: { readonly path: string; readonly bytes: number; readonly tailBytes?: number } | undefined
   /**
-   * If set, the next save rewrites the file, because after a failed fsync, reads may return bytes
-   * that are not on the disk.
+   * If set, the next save rewrites the file. After a failed fsync, for example, reads may return
+   * bytes that are not on the disk.
    */
-  #hasFailed = false
+  #mustReplace = false
   #isFolderSynced = false
   /** The file at `#end`, from the first append on. */
   #kept: KeptFile | undefined
@@ -108,7 +108,12 @@ export class MapFile {
    */
   abandon(tailBytes: number): void {
     this.#end &&= { ...this.#end, tailBytes }
-    this.#hasFailed = true
+    this.#mustReplace = true
+  }
+
+  /** Lets the next save() replace the file, because the entries in it have changed. */
+  outdate(): void {
+    this.#mustReplace = true
   }
 
   /**
@@ -120,15 +125,15 @@ export class MapFile {
     this.#isSaving = true
     try {
       if (batch.isIdle && (await this.#isAsLeft())) return
-      if (this.#hasFailed || isOutdated || batch.mustReplace) await this.#replaceOrExtend(batch)
+      if (this.#mustReplace || isOutdated || batch.mustReplace) await this.#replaceOrExtend(batch)
       else if (!(await this.#extend(batch))) await this.#replace(batch)
-      this.#hasFailed = false
+      this.#mustReplace = false
     } catch (error) {
-      this.#hasFailed = true
+      this.#mustReplace = true
       throw error
     } finally {
       this.#isSaving = false
-      if (this.#isClosed || this.#hasFailed) await this.#release()
+      if (this.#isClosed || this.#mustReplace) await this.#release()
     }
   }
 

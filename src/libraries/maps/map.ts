@@ -23,6 +23,7 @@ import {
 import { MapConfirmations } from './confirmations.ts'
 import { ConflictLookup } from './conflict-lookup.ts'
 import type { MapContext } from './context.ts'
+import { DowntimeExpiry } from './downtime-expiry.ts'
 import { groupOfMap, peersOf } from './list.ts'
 import { checkKey, checkPattern, limitsOf, type MapSettings, nodesOf } from './options.ts'
 import { RemoteValidation } from './remote-validation.ts'
@@ -129,6 +130,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   async open(): Promise<void> {
     const { scope } = this.#context
     this.#driver.start()
+    new DowntimeExpiry(this.#context, this.#driver).check()
     const limits = { signal: scope.signal, timeoutMs: NEVER }
     const poll = () => this.#replica.isOpen || undefined
     // The first flush fsyncs what a killed process may have left in the page cache.
@@ -228,7 +230,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
       return { key: entry.key, data: this.#edits.encode(entry.key, entry.value) }
     })
     if (proposals.length === 0) return { refusals: [], unknown: [] }
-    this.#writes.checkRoom(proposals.map(({ key }) => key))
+    this.#writes.checkRoom(proposals)
     return await this.#remoteValidation.run(proposals, limitsOf(options))
   }
 

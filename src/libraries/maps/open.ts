@@ -1,6 +1,7 @@
 // Opens a map: starts the node, reads the file, and waits until the map has caught up.
 
 import { toHex } from '../../../protocol/base/bytes.ts'
+import { addDowntime, downtimeOf } from '../../../protocol/maps/downtime.ts'
 import { type Hash, RUN_BYTES } from '../../../protocol/maps/entry.ts'
 import { EntryTable } from '../../../protocol/maps/entry-table.ts'
 import { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
@@ -98,11 +99,14 @@ async function load(
   const clock = new MapClock(lyre.clock, log?.reading)
   const table = new EntryTable(hash, accessControl)
   const now = clock.now()
+  const downtimeMs = downtimeOf(log?.reading, clock.reading())
   table.ownWrites.confirm(log?.confirmed ?? 0)
   for (const [index, entry] of (log?.entries ?? []).entries()) {
+    addDowntime(entry, downtimeMs)
     table.restore(entry, now)
     if ((index + 1) % SLICE_RECORDS === 0) await endSlice(scope)
   }
+  if (downtimeMs > 0 && table.canExpire) file?.outdate()
   if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
 
   const loserFile = new LoserFile(lyre, name, table)

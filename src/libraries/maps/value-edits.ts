@@ -65,7 +65,7 @@ export class Edits {
           `the function of update() has to return the new value of ${key} at once`,
         )
       }
-      const leftMs = Math.max(1, Math.ceil(stored.expiresAt - clock.now()))
+      const leftMs = Math.max(1, Math.ceil(clock.leftMsOf(stored)))
       const value = this.encode(key, changed, decodedOf(stored))
       return { value, expiresMs: Number.isFinite(leftMs) ? leftMs : 0 }
     }

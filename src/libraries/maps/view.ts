@@ -159,7 +159,7 @@ export class View {
       writtenAt: Math.min(writtenAt, TIME_MAX),
     }
     if (value === undefined || !Number.isFinite(entry.expiresAt)) return described
-    return { ...described, expiresInMs: Math.max(1, Math.ceil(entry.expiresAt - clock.now())) }
+    return { ...described, expiresInMs: Math.max(1, Math.ceil(clock.leftMsOf(entry))) }
   }
 
   /**
@@ -208,7 +208,7 @@ export class View {
    */
   #isLive(entry: Entry): boolean {
     if (!hasValue(entry)) return false
-    return !Number.isFinite(entry.expiresAt) || entry.expiresAt > this.#context.clock.now()
+    return !Number.isFinite(entry.expiresAt) || this.#context.clock.leftMsOf(entry) > 0
   }
 
   #visibleOf(entry: Entry): unknown {

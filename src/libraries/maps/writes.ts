@@ -3,7 +3,8 @@
 // Spec: maps.md 2 and 6.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
+import { type Entry, headOf, valueBytesOf } from '../../../protocol/maps/entry.ts'
+import { type Proposal, TOTAL_BYTES_MAX } from '../../../protocol/maps/maps.ts'
 import type { Change, Excess } from '../../../protocol/maps/pending-writes.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
 import { type Exit, noteDone, type Sharing, settleWaits, UsageError } from '../kit.ts'
@@ -98,13 +99,23 @@ export class Writes {
     throw this.#conflictError(keys)
   }
 
-  /** @throws MapError if the map cannot take all of these keys. */
-  checkRoom(keys: readonly string[]): void {
+  /** @throws MapError if the map cannot take all of these values. */
+  checkRoom(proposals: readonly Proposal[]): void {
     const { table, name } = this.#context
-    const added = [...new Set(keys)].filter((key) => table.get(key) === undefined)
-    if (table.excessOf(added.length, 0) === undefined) return
-    const text = `nothing was written, because the map ${name} has no room for ${added.length} more. It has at most ${LIMITS.keys}`
-    throw new MapError('full', text, added)
+    const growths = new Map(
+      proposals.map(({ key, data }) => [key, data.length - 1 - valueBytesOf(table.get(key))]),
+    )
+    const added = [...growths.keys()].filter((key) => table.get(key) === undefined)
+    if (table.excessOf(added.length, 0) !== undefined) {
+      const text = `nothing was written, because the map ${name} has no room for ${added.length} more. It has at most ${LIMITS.keys}`
+      throw new MapError('full', text, added)
+    }
+
+    const grown = [...growths].flatMap(([key, growth]) => (growth > 0 ? key : []))
+    const bytes = [...growths.values()].reduce((sum, growth) => sum + growth, table.valueBytes)
+    if (grown.length === 0 || bytes <= TOTAL_BYTES_MAX) return
+    const text = `nothing was written, because the map ${name} would have ${bytes} bytes. It has at most ${LIMITS.bytes}, or divide them among several maps`
+    throw new MapError('full', text, grown)
   }
 
   /** Resolves when the writes so far have ended. */

@@ -273,6 +273,29 @@ t.test('import writes nothing if its new keys do not all fit', async (t) => {
   t.match(door.map.entries(), { length: 1, 0: { value: 'old' } })
 })
 
+t.test('import writes nothing if its bytes do not all fit, and counts what it frees', async (t) => {
+  const { map, door } = await simulate(t)
+  const fileOf = (...groups) => {
+    const entries = groups.flatMap(([prefix, length]) =>
+      Array.from({ length: 70 }, (_, index) => [`${prefix}${index}`, 'x'.repeat(length)]),
+    )
+    return JSON.stringify(Object.fromEntries(entries))
+  }
+  t.match(await map('import doors -', fileOf(['old', 65_000])), { code: 0 })
+  t.match(await map('import doors -', fileOf(['new', 65_000])), {
+    code: 1,
+    errors: /nothing was written.*at most 8 MiB/,
+  })
+  t.equal(door.map.entries().length, 70)
+  t.match(await map('import doors -', fileOf(['new', 65_000], ['old', 1])), { code: 0 })
+})
+
+t.test('import advises no flag of other commands for a file with too many values', async (t) => {
+  const { map } = await simulate(t)
+  const { errors } = await map('import doors -', `{"a":[${'{},'.repeat(1_700_000)}0]}`)
+  t.match(errors, /divide it among several maps/)
+})
+
 t.test('import fails if it leaves out a stranded key, and writes the others', async (t) => {
   const { map, door } = await simulate(t)
   const file = {

@@ -134,6 +134,13 @@ t.test(
   },
 )
 
+t.test('beyond eight runs, a loser with a later clock is a conflict (maps.md 2.4)', async (t) => {
+  const winner = afterRuns(entryOf('k', 'first'), 10)
+  const late = entryOf('k', 'late', { run: runOf(2), writes: 2, writtenAt: 1 })
+  for (const copy of [copyWith(late, winner), copyWith(winner, late)])
+    t.same(copy.conflicts(), [[1, 'late']])
+})
+
 t.test('a forged or forbidden entry is refused (maps.md 7.2)', async (t) => {
   const { table } = stranding()
   t.equal(table.receive(entryOf('k', 1, { writer: 'forger' }), 0, true), 'forged')

@@ -138,6 +138,27 @@ t.test('the problems name hundreds of keys, and count the rest', async (t) => {
   t.match(text, ` and ${400 - named} more keys`)
 })
 
+t.test('a further loser is added to the file, and returns after a power cut', async (t) => {
+  const { building, a, b, conflictsAt } = await withConflicts(t, ['one', 'two'])
+  const path = building
+    .disk('a')
+    .paths()
+    .find((one) => one.endsWith('.conflicts'))
+  const inodeOf = async () => (await building.until(a.lyre.disk.stat(path))).ino
+  const before = await inodeOf()
+  const heal = building.simulation.partition([['a']])
+  await a.set('three', 'of a')
+  await b.set('three', 'of b')
+  heal()
+  await building.until(() => a.map.get('three') === 'of b' && a.map.status().isSaved)
+  t.equal(await inodeOf(), before)
+
+  a.cut()
+  b.cut()
+  const again = await building.open('a')
+  t.same([(await conflictsAt(again)).length, again.warnings], [3, []])
+})
+
 t.test('a damaged file of losers is reported, and the map opens', async (t) => {
   const { building, a } = await withConflicts(t, ['k'])
   await a.stop()

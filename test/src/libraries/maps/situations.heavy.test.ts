@@ -262,12 +262,42 @@ t.test('an entry expires by uptime, never early, and its expiry spreads', async 
   const seen = []
   rebooted.map.watch('guest', ({ value }) => seen.push(value))
   const [{ expiresInMs }] = rebooted.map.entries()
-  t.ok(expiresInMs > 170_000 && expiresInMs < 180_000, 'the door has saved two minutes')
+  t.ok(expiresInMs > 60_000 && expiresInMs <= 70_000, 'the door counts the time that it was off')
   heal()
   await building.run(65_000)
   t.same([hall.all(), rebooted.all()], [{ guest: 'Ada' }, { guest: 'Ada' }])
   await building.run(5_000)
   t.same([hall.all(), rebooted.all(), seen], [{}, {}, ['Ada', undefined]])
+})
+
+t.test('an entry expires on time although its only holder is often off', async (t) => {
+  const building = new Building(t)
+  let door = await building.open('door', { findMs: 0 })
+  await door.set('guest', 'Ada', { expiresMs: 3_000_000 })
+  for (const _ of [1, 2, 3]) {
+    await building.run(100_000)
+    door.cut()
+    await building.run(850_000)
+    door = await building.open('door', { findMs: 0 })
+  }
+  const seen = []
+  door.map.watch('guest', ({ value }) => seen.push(value))
+  await building.run(140_000)
+  t.strictSame(seen, ['Ada'])
+  await building.run(20_000)
+  t.strictSame(seen, ['Ada', undefined])
+})
+
+t.test('a holder that learns the time while it runs keeps its own entries', async (t) => {
+  const building = new Building(t)
+  const before = await building.open('door', { findMs: 0 })
+  await before.set('guest', 'Ada', { expiresMs: DAY_MS })
+  before.cut()
+  await building.run(60_000)
+  const door = await building.open('door', { findMs: 0 })
+  building.simulation.setWallClock('door', door.lyre.clock.wall() + 10 * DAY_MS)
+  await building.run(120_000)
+  t.same(door.all(), { guest: 'Ada' })
 })
 
 t.test('a program that cron starts each minute counts the time between its runs', async (t) => {
