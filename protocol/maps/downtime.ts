@@ -2,20 +2,22 @@
 // Spec: maps.md 8.4 and 8.5.
 
 import { NEVER } from '../base/time.ts'
-import { CLOCK_SET_MS_MIN } from '../log/clock-offset.ts'
 import { type Entry, headOf } from './entry.ts'
 import type { Reading } from './file-format.ts'
+
+/** A longer step means that the clock was set, as from 1970. */
+const DOWNTIME_MS_MAX = 10 * 365 * 86_400_000
 
 /** How far the wall clock has advanced since the last save, if the machine has rebooted since. */
 export function downtimeOf(last: Reading | undefined, present: Reading): number {
   if (last?.wall === undefined || present.wall === undefined) return 0
-  return last.bootId === present.bootId ? 0 : Math.max(0, present.wall - last.wall)
+  const ms = present.wall - last.wall
+  return last.bootId !== present.bootId && ms > 0 && ms <= DOWNTIME_MS_MAX ? ms : 0
 }
 
-/** A writer whose clock was never set cannot vouch for the age of its entry. */
 export function addDowntime(entry: Entry, ms: number): void {
-  if (ms === 0 || entry.expiresAt === NEVER || headOf(entry).writtenAt < CLOCK_SET_MS_MIN) return
-  entry.downtimeMs = Math.min((entry.downtimeMs ?? 0) + ms, Number.MAX_SAFE_INTEGER)
+  if (ms === 0 || entry.expiresAt === NEVER) return
+  entry.downtimeMs = (entry.downtimeMs ?? 0) + ms
 }
 
 /**

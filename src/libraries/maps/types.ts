@@ -262,7 +262,7 @@ export interface SharedMap<
   ): Promise<void>
   /**
    * Asks the present holders whether their validators accept values. It writes nothing.
-   * @throws as set() if a key or a value is wrong, or the keys do not all fit; the signal's reason.
+   * @throws as set() if a key or a value is wrong, or they do not all fit; the signal's reason.
    */
   check(
     entries: readonly Pick<MapEntry, 'key' | 'value'>[],

@@ -23,19 +23,17 @@ t.test(
     t.equal(downtimeOf(READING, { ...READING, wall: 5_000 }), 0)
     t.equal(downtimeOf({ ...READING, wall: undefined }, rebooted), 0)
     t.equal(downtimeOf(undefined, rebooted), 0)
+    t.equal(downtimeOf(READING, { ...rebooted, wall: WRITTEN_AT }), 0, 'a clock leaves 1970')
   },
 )
 
-t.test(
-  'only a value that expires by a clock that was set gets a downtime (maps.md 8.4)',
-  async (t) => {
-    const heads = [{}, { expiresMs: 0 }, { writtenAt: 5 }]
-    t.strictSame(
-      heads.map((head) => cardWith([20, 0, 30], head).downtimeMs),
-      [50, undefined, undefined],
-    )
-  },
-)
+t.test('only a value that expires adds up its downtimes (maps.md 8.4)', async (t) => {
+  const heads = [{}, { expiresMs: 0 }]
+  t.strictSame(
+    heads.map((head) => cardWith([20, 0, 30], head).downtimeMs),
+    [50, undefined],
+  )
+})
 
 t.test('a downtime counts only when the wall clock agrees (maps.md 8.5)', async (t) => {
   t.equal(leftMsOf(cardWith([]), 10, WRITTEN_AT + 500), 90)
