@@ -227,7 +227,7 @@ export class LogBatchSender {
   }
 
   /**
-   * Follows the saving collectors that lack more records than a state folder keeps (log.md 7.11).
+   * Follows the saving collectors that lack more records than the main file keeps (log.md 7.11).
    * @returns a function that gives those which have yet to confirm the records so far.
    */
   watchBacklogs(): () => Uuid[] {

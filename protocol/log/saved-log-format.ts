@@ -13,21 +13,26 @@ export interface DatedRun extends LogRun {
   readonly dates: NonNullable<LogRun['boot']>
   /** Whether the run went on after it was saved, and so may have more records (log.md 8.6). */
   readonly isOpen?: boolean
+  /** Whether it was saved at a stop, so that its records may go to the backlog (log.md 8.7). */
+  readonly isStopped?: boolean
 }
 
-/** The content of the file. */
+/** The content of the main file. */
 export interface SavedRuns {
   readonly runs: readonly SavedRun[]
   /** Whether the next start has to deliver them first (log.md 8.5). */
-  readonly hasEndedEarly?: boolean
+  readonly hasEndedEarly?: boolean | undefined
+  /** The runs in the backlog of which collectors have got records since, without their records. */
+  readonly progress?: readonly SavedRun[]
+  /** The keys of the runs in all files, oldest first. */
+  readonly order?: readonly string[]
 }
 
-interface SavedRun
-  extends Pick<DatedRun, 'node' | 'name' | 'epoch' | 'beganAt' | 'bootId' | 'dates' | 'isOpen'> {
+export interface SavedRun extends Omit<DatedRun, 'levelBuffers' | 'boot'> {
   readonly levels: readonly SavedLevel[]
 }
 
-interface SavedLevel {
+export interface SavedLevel {
   readonly level: number
   readonly safe: number
   readonly given: number
@@ -45,7 +50,13 @@ interface SavedRecord extends Pick<LogRecordV2, 'event' | 'timeMs' | 'group' | '
   readonly place: number
 }
 
-/** The file stays small, because a program in a crash loop writes it at each start. */
+/** The sequences of some consecutive records of a level. Without any, `last` is below `first`. */
+export interface Span {
+  readonly first: number
+  readonly last: number
+}
+
+/** The main file stays small, because a program in a crash loop writes it at each start. */
 export const SAVED_LIMITS = { recordsMax: 512, bytesMax: 131_072 }
 /**
  * The first runs are kept as well as the last, because the first crash of a crash loop often has a
@@ -60,8 +71,12 @@ const HEALTHY_RUNS_MAX = 8
  * Selects the records to store, of those that no collector has saved: by severity, then the latest
  * per run.
  * @param all oldest first.
+ * @param positionOf the sequence after which records are wanted.
  */
-export function saveRuns(all: readonly DatedRun[]): SavedRuns {
+export function saveRuns(
+  all: readonly DatedRun[],
+  positionOf = ({ safe }: LevelBuffer): number => safe,
+): SavedRuns {
   const urgent = all.filter((run) => urgentOf(run).length > 0)
   const healthy = all.filter((run) => !urgent.includes(run))
   const counted = [
@@ -73,22 +88,27 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   // chooseLatest() serves the last run first, so the first run with errors goes last to get
   // priority.
   const order = [...runs.filter((run) => run !== urgent[0]), ...urgent.slice(0, 1)]
-  const firsts = chooseLatest(order, ({ safe }) => safe, SAVED_LIMITS)
+  const firsts = chooseLatest(order, positionOf, SAVED_LIMITS)
 
-  return {
-    runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, isOpen, levelBuffers }) => ({
-      node,
-      name,
-      epoch,
-      beganAt,
-      bootId,
-      dates,
-      ...(isOpen && { isOpen }),
-      levels: [...levelBuffers].map(([level, levelBuffer]) =>
-        saveLevelBuffer(level, levelBuffer, firsts.get(levelBuffer)),
-      ),
-    })),
+  const spanOf = (levelBuffer: LevelBuffer): Span => {
+    const { last } = levelBuffer
+    return { first: firsts.get(levelBuffer) ?? last + 1, last }
   }
+  return { runs: runs.map((run) => saveRun(run, spanOf)) }
+}
+
+/** @param spanOf chooses the records of each level. */
+export function saveRun(run: DatedRun, spanOf: (levelBuffer: LevelBuffer) => Span): SavedRun {
+  const { node, name, epoch, beganAt, bootId, dates, isOpen, isStopped } = run
+  const levels = [...run.levelBuffers].map(([level, levelBuffer]) =>
+    saveLevelBuffer(level, levelBuffer, spanOf(levelBuffer)),
+  )
+  const marks = { ...(isOpen && { isOpen }), ...(isStopped && { isStopped }) }
+  return { node, name, epoch, beganAt, bootId, dates, ...marks, levels }
+}
+
+export function keyOfRun({ node, epoch }: Pick<LogRun, 'node' | 'epoch'>): string {
+  return `${node} ${epoch}`
 }
 
 /** Replaces the runs in `some` by a single run that keeps only their record counts. */
@@ -114,15 +134,15 @@ function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
     const seen = (before?.seen ?? safe) + Math.max(0, levelBuffer.seen - safe)
     levelBuffers.set(level, new LevelBuffer({ ...counts, seen, droppedAt: first.dates.endedAt }))
   }
-  return { ...first, levelBuffers }
+  return { ...first, levelBuffers, isStopped: false }
 }
 
 function saveLevelBuffer(
   level: number,
   levelBuffer: LevelBuffer,
-  first = levelBuffer.last + 1,
+  { first, last }: Span,
 ): SavedLevel {
-  const records = Array.from({ length: levelBuffer.last + 1 - first }, (_, index): SavedRecord => {
+  const records = Array.from({ length: last + 1 - first }, (_, index): SavedRecord => {
     const { octets, at, place } = levelBuffer.get(first + index) as KeptRecord
     const { event, timeMs, peer, group, text, fields } = decodeLog([octets]) as LogRecordV2
     return { event, timeMs, at, place, peer, group, text, fields }

@@ -18,14 +18,15 @@ import {
   type LogTargetDiagnostics,
   PubSocketSender,
 } from './pub-socket-sender.ts'
-import { UnsentRecords, type UnsentRecordsFile } from './unsent-records.ts'
+import type { LogFiles } from './saved-log.ts'
+import { UnsentRecords } from './unsent-records.ts'
 
 /** What the outlets need of their node. */
 export interface OutletsNode {
   readonly exchange: LogChannel
   readonly problems: Problems
   /** Undefined without a state folder. */
-  readonly file: UnsentRecordsFile | undefined
+  readonly file: LogFiles | undefined
   bootId(): string
   endpointOf(uuid: Uuid): string | undefined
   /** Undefined for a peer that no stop waits long for, such as a visitor. */
@@ -134,10 +135,10 @@ export class LogOutputs {
   log(entry: LogEntry): void {
     this.sender.log(entry)
     const { level, event } = entry
-    if (level === LOG_LEVELS.error) this.rush()
-    const isSevere =
-      level === LOG_LEVELS.error || (level === LOG_LEVELS.warning && event === LOG_EVENTS.text)
-    this.#unsentRecords?.handleChange({ isSevere })
+    const isError = level === LOG_LEVELS.error
+    const isWarning = level === LOG_LEVELS.warning && event === LOG_EVENTS.text
+    if (isError) this.rush()
+    this.#unsentRecords?.handleChange(isError ? 'error' : isWarning ? 'warning' : 'routine')
     this.#sendSoon()
   }
 
@@ -291,7 +292,7 @@ export class LogOutputs {
     this.#node.exchange.serve({
       handleSubscription: (uuid, subscription) => {
         this.#batchSender.handleSubscription(uuid, subscription, this.sender.clock.read())
-        this.#unsentRecords?.handleChange({ isSevere: false })
+        this.#unsentRecords?.handleChange('routine')
         this.#send()
       },
       handleExit: (uuid) => this.#batchSender.handleExit(uuid),

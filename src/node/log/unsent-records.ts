@@ -11,27 +11,15 @@ import {
   type LogRun,
   urgentOf,
 } from '../../../protocol/log/log-buffers.ts'
-import {
-  type DatedRun,
-  restoreRuns,
-  type SavedRuns,
-  saveRuns,
-} from '../../../protocol/log/saved-log-format.ts'
+import { type DatedRun, keyOfRun, restoreRuns } from '../../../protocol/log/saved-log-format.ts'
 import type { Clock, Timer } from '../../host/host.ts'
+import { asEvicted, type LogFiles, SavedLog } from './saved-log.ts'
 
-/** The file in the state folder. */
-export interface UnsentRecordsFile {
-  /**
-   * Reads the saved runs.
-   * @param as decodes them, and throws if they are damaged.
-   * @returns undefined if the file is absent or damaged.
-   */
-  readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined
-  /** @returns false if the write failed. With `canWait`, the file retries a failed write itself. */
-  saveLog(saved: SavedRuns, how: Pick<Saving, 'canWait'>): boolean
-  /** Calls back while no other node uses the folder. */
-  borrow(use: () => void): void
-}
+/** The kinds of records, each with its own pause between writes. The most urgent comes first. */
+const URGENCIES = ['error', 'warning', 'routine'] as const
+
+/** `warning` means one of the application. */
+export type Urgency = (typeof URGENCIES)[number]
 
 interface Saving {
   /** Whether to save the records of the current run, in addition to those of earlier runs. */
@@ -91,7 +79,7 @@ class WriteBackoff {
 
 /** Saves and restores the unsent records of one node. */
 export class UnsentRecords {
-  readonly #file: UnsentRecordsFile
+  readonly #file: LogFiles
   readonly #own: LogRun
   readonly #batchSender: LogBatchSender
   readonly #node: UnsentRecordsNode
@@ -102,18 +90,18 @@ export class UnsentRecords {
   #saved: string | undefined = ''
   #isOpen = false
   #checkAt = NEVER
-  /** Whether something severe was logged since the last check. */
-  #hasSevere = false
+  /** That of the most urgent record since the last check. */
+  #urgency: Urgency = 'routine'
   /** Whether the last write ran in the background, and so may still be in progress. */
   #isPending = false
-  readonly #backoff = new WriteBackoff()
-  /**
-   * The backoff for writes of severe records only, so that routine records do not delay saving the
-   * first error.
-   */
-  readonly #severeBackoff = new WriteBackoff()
+  /** A write lengthens only the pauses of its own urgency and of lower ones. */
+  readonly #backoffs = {
+    error: new WriteBackoff(),
+    warning: new WriteBackoff(),
+    routine: new WriteBackoff(),
+  }
 
-  constructor(file: UnsentRecordsFile, node: UnsentRecordsNode) {
+  constructor(file: LogFiles, node: UnsentRecordsNode) {
     const { own, batchSender, clock, instant } = node
     this.#file = file
     this.#own = own
@@ -139,30 +127,31 @@ export class UnsentRecords {
     if (saved?.hasEndedEarly !== true) return false
     let isTaken = false
     this.#file.borrow(() => {
-      isTaken = this.#file.saveLog({ runs: saved.runs }, { canWait: false })
+      isTaken = this.#file.saveLog({ ...saved, hasEndedEarly: undefined }, { canWait: false })
     })
     return isTaken
   }
 
   /** Takes over the runs in the file. */
-  restore(): void {
-    const runs = this.#file.readLog((saved) => restoreRuns(saved, this.#node.bootId())) ?? []
-    const known = [...this.#earlier, this.#own].map(keyOf)
-    const fresh = runs.filter((run) => !known.includes(keyOf(run)))
-    if (fresh.length === 0) return
+  restore(saved = new SavedLog(this.#file, this.#node.bootId())): void {
+    const known = new Set([...this.#earlier, this.#own].map(keyOfRun))
+    const runs = saved.runs.filter((run) => !known.has(keyOfRun(run)))
+    if (runs.length === 0) return
+    const fresh = restoreRuns({ runs }, this.#node.bootId())
+    this.#saved = runs.length === saved.runs.length ? fingerprintOf(fresh) : undefined
     this.#earlier = [...this.#earlier, ...fresh.map((run) => ({ ...run, isOpen: false }))]
-    this.#saved = fingerprintOf(runs)
     this.#batchSender.setEarlierRuns(this.#earlier)
     for (const run of fresh) if (run.isOpen) this.#node.handleCut(run)
   }
 
   /** Something was logged, or a collector has confirmed records. */
-  handleChange({ isSevere }: { readonly isSevere: boolean }): void {
-    // The first severe record reschedules the check, because an earlier check would find that it is
-    // not yet overdue.
-    if (this.#checkAt < NEVER && (this.#hasSevere || !isSevere)) return
-    this.#hasSevere = isSevere
-    const backoff = isSevere ? this.#severeBackoff : this.#backoff
+  handleChange(urgency: Urgency): void {
+    // The first record of a higher urgency reschedules the check, because an earlier check would
+    // find that it is not yet overdue.
+    const isHigher = URGENCIES.indexOf(urgency) < URGENCIES.indexOf(this.#urgency)
+    if (this.#checkAt < NEVER && !isHigher) return
+    this.#urgency = urgency
+    const backoff = this.#backoffs[urgency]
     // Until the file has the mark of an open run, a power cut would leave no trace of its loss.
     const lacksMark = !this.#isOpen && this.#saved !== undefined && this.#node.isRunning()
     const dueAt = this.#node.clock.now() + UNCONFIRMED_MS
@@ -188,9 +177,9 @@ export class UnsentRecords {
 
   #check(instant: LogInstant): void {
     const { now, at } = instant
-    const isSevere = this.#hasSevere
+    const urgency = this.#urgency
     this.#checkAt = NEVER
-    this.#hasSevere = false
+    this.#urgency = 'routine'
     const level = this.#batchSender.hasSavingCollector(now)
       ? 0
       : (this.#batchSender.keptLevel ?? NEVER)
@@ -203,11 +192,15 @@ export class UnsentRecords {
     const withOwn =
       urgent.some((levelBuffer) => isLate(levelBuffer, levelBuffer.safe)) ||
       undelivered.some((levelBuffer) => isLate(levelBuffer, levelBuffer.given))
-    const result = this.#save(instant, { withOwn, isEnd: false, canWait: !isSevere })
-    if (result !== 'same') this.#backoff.begin(now)
-    if (result !== 'same' && isSevere) this.#severeBackoff.begin(now)
-    if (result === 'failed' || (!withOwn && urgent.length + undelivered.length > 0))
-      this.handleChange({ isSevere: urgent.length > 0 })
+    const result = this.#save(instant, { withOwn, isEnd: false, canWait: urgency === 'routine' })
+    if (result !== 'same') {
+      for (const each of URGENCIES.slice(URGENCIES.indexOf(urgency)))
+        this.#backoffs[each].begin(now)
+    }
+    if (result === 'failed' || (!withOwn && urgent.length + undelivered.length > 0)) {
+      const hasError = urgentOf(this.#own, undefined, LOG_LEVELS.error).length > 0
+      this.handleChange(hasError ? 'error' : urgent.length > 0 ? 'warning' : 'routine')
+    }
   }
 
   #save(instant: LogInstant, how: Saving): 'same' | 'written' | 'failed' {
@@ -215,12 +208,18 @@ export class UnsentRecords {
     let isWritten = false
     this.#file.borrow(() => {
       // Another process may have used the folder while this node was not started.
-      this.restore()
+      const saved = new SavedLog(this.#file, this.#node.bootId())
+      this.restore(saved)
+
       const runs = this.#unsafe(instant, how)
-      isWritten = this.#file.saveLog(
-        { ...saveRuns(runs), ...(how.hasEndedEarly && { hasEndedEarly: true }) },
-        how,
+      const own = how.withOwn ? runs.at(-1) : undefined
+      const { hasEndedEarly } = how
+      const result = saved.save({ runs, earlier: this.#earlier, own, hasEndedEarly }, how)
+      this.#earlier = this.#earlier.map((run) =>
+        result.evicted.has(keyOfRun(run)) ? asEvicted(run) : run,
       )
+
+      isWritten = result.isWritten
       this.#saved = isWritten ? fingerprintOf(runs) : undefined
       if (isWritten) this.#isOpen = runs.some(({ isOpen }) => isOpen)
       this.#isPending = how.canWait
@@ -247,12 +246,9 @@ export class UnsentRecords {
     const { node, name, epoch, beganAt, levelBuffers } = this.#own
     const boot = { bootId: this.#node.bootId(), dates: { endedAt: at, timeMs: bootMs } }
     const isOpen = !isEnd && this.#node.isRunning()
-    return [...earlier, { node, name, epoch, beganAt, levelBuffers, ...boot, isOpen }]
+    const isStopped = isEnd && !this.#node.isRunning()
+    return [...earlier, { node, name, epoch, beganAt, levelBuffers, ...boot, isOpen, isStopped }]
   }
-}
-
-function keyOf({ node, epoch }: LogRun): string {
-  return `${node} ${epoch}`
 }
 
 /**
@@ -265,5 +261,6 @@ function fingerprintOf(runs: readonly DatedRun[]): string {
       const its = level === LOG_LEVELS.error ? last : lastNonStatus
       return its > safe ? [`${level}:${its}`] : []
     })
-  return runs.map((run) => `${keyOf(run)} ${run.isOpen === true} ${lastsOf(run).flat()}`).join('\n')
+  const marksOf = ({ isOpen = false, isStopped = false }: DatedRun) => `${isOpen} ${isStopped}`
+  return runs.map((run) => `${keyOfRun(run)} ${marksOf(run)} ${lastsOf(run).flat()}`).join('\n')
 }

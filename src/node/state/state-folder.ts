@@ -30,7 +30,6 @@ const PEERS = 'lyre-peers.json'
 const FORMER_KEY = 'lyre-former-key.json'
 const LOSSES = 'lyre-losses.json'
 const EXPECTED = 'lyre-expected.json'
-const LOG = 'lyre-log.json'
 const LOCK_TOPIC = 'lock'
 /** Other users must not read the maps and feeds. `lyre install` gives the same mode. */
 const FOLDER_MODE = 0o750
@@ -177,17 +176,27 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
     this.#saveSoon(EXPECTED, fileOf('expected', saved))
   }
 
-  readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined {
-    return this.#readOptional(LOG, (content) =>
+  /** See `LogFiles`. */
+  readLog<Content>(as: (saved: SavedRuns) => Content, index?: number): Content | undefined {
+    return this.#readOptional(logFileOf(index), (content) =>
       Object(content).lyre === 'log' ? as(content as SavedRuns) : undefined,
     )
   }
 
-  saveLog(saved: SavedRuns, { canWait }: { readonly canWait: boolean }): boolean {
+  hasLog(index: number): boolean {
+    try {
+      return this.#folder.writtenAt(logFileOf(index)) !== undefined
+    } catch (error) {
+      this.#noteError((error as Error).message)
+      return false
+    }
+  }
+
+  saveLog(saved: SavedRuns, { canWait }: { readonly canWait: boolean }, index?: number): boolean {
     // Indented fields could make the file too large to read.
     const text = `${JSON.stringify({ lyre: 'log', ...saved })}\n`
-    if (canWait) this.#saveSoon(LOG, text)
-    return canWait || this.#save(LOG, text)
+    if (canWait) this.#saveSoon(logFileOf(index), text)
+    return canWait || this.#save(logFileOf(index), text)
   }
 
   /**
@@ -493,6 +502,11 @@ export class StateFolder implements NodePart<{ readonly identity: StateDiagnosti
 
 function keyOf({ id, endpoint }: RememberedPeer): string {
   return id === '' ? endpoint : id
+}
+
+/** The main file of the log, or a file of its backlog. */
+function logFileOf(index: number | undefined): string {
+  return index === undefined ? 'lyre-log.json' : `lyre-log-${index + 1}.json`
 }
 
 function fileOf(lyre: string, content: object): string {

@@ -210,9 +210,7 @@ t.test(
     t.strictSame(told(), Array(800).fill('reading'))
     await world.collect()
     await runJobs(world, 1, { keepUuid: true })
-    t.ok(told().includes('gap'))
-    const readings = told().filter((text) => text === 'reading')
-    t.equal(readings.length, 20 * (41 + 9), 'the keeper gets eight saved jobs and the new one')
+    t.strictSame(told(), Array(2 * 41 * 20).fill('reading'), 'the keeper gets all jobs')
   },
 )
 
@@ -274,6 +272,75 @@ t.test(
     t.match(read(), 'the pump has stalled')
   },
 )
+
+t.test('an hour of warnings delays no error (log.md 8)', async (t) => {
+  const { simulation, start } = create(t)
+  const pi = await start({ state: 'state' })
+  void pi.every(60_000, () => pi.log('warning', 'the probe is slow'))
+  await simulation.run(3_700_000)
+  pi.log('error', 'the pump has stalled')
+  await simulation.run(2_100)
+  t.match(simulation.disk('pi').readFile(FILE, 'utf8'), 'the pump has stalled')
+})
+
+async function stopAfter({ simulation, start }, count, text) {
+  const pi = await start({ state: 'state' })
+  for (let index = 0; index < count; index++) pi.log('info', text)
+  await simulation.runUntil(pi.stop())
+}
+
+const backlogOf = ({ simulation }) =>
+  simulation
+    .disk('pi')
+    .paths()
+    .filter((path) => /lyre-log-\d+\.json$/.test(path))
+    .map((path) => simulation.disk('pi').readFile(path, 'utf8'))
+
+t.test('later saves neither cut nor rewrite what a stop has saved (log.md 8.7)', async (t) => {
+  const world = create(t)
+  await stopAfter(world, 2_000, 'first')
+  const written = backlogOf(world)
+  await stopAfter(world, 400, 'second')
+  const pi = await world.start({ state: 'state' })
+  for (let index = 0; index < 500; index++) pi.log('warning', 'third')
+  await world.simulation.run(5_000)
+  world.simulation.crash(pi)
+  t.strictSame(backlogOf(world).slice(0, written.length), written)
+
+  await world.collect()
+  await stopAfter(world, 1, 'fourth')
+  const countOf = (text) => world.texts().filter((one) => one === text).length
+  t.strictSame(['first', 'second', 'third'].map(countOf), [2_000, 400, 500])
+})
+
+t.test(
+  'beyond 1 MiB, the oldest records become gaps, and the files end empty (log.md 8.8)',
+  async (t) => {
+    const world = create(t)
+    for (const letter of 'abc') await stopAfter(world, 600, letter.repeat(1_000))
+    await world.collect()
+    const pi = await world.start({ state: 'state' })
+    await world.simulation.run(20_000)
+    await world.simulation.runUntil(pi.stop())
+
+    const countOf = (letter) => world.texts().filter((text) => text === letter.repeat(1_000)).length
+    const lostCount = world.lines.reduce((sum, { count = 0 }) => sum + count, 0)
+    t.ok(countOf('c') === 600 && countOf('b') > 200, `${countOf('b')} of the second run are left`)
+    t.ok(countOf('a') + countOf('b') + lostCount >= 1_200, 'the others are counted')
+    t.ok(backlogOf(world).every((text) => JSON.parse(text).runs.length === 0))
+  },
+)
+
+t.test('a damaged file of the backlog costs only records up to its own (log.md 8.2)', async (t) => {
+  const world = create(t)
+  await stopAfter(world, 3_000, 'first')
+  world.simulation.disk('pi').writeFile('state/lyre-log-1.json', '{')
+  await world.collect()
+  const pi = await world.start({ state: 'state' })
+  await world.simulation.run(5_000)
+  t.match(pi.diagnostics().identity.problems, [/lyre-log-1.json is damaged/])
+  t.ok(world.texts().includes('gap') && world.texts().length > 1_000)
+})
 
 t.test('last words stay until a collector keeps them (log.md 7.5)', async (t) => {
   const { simulation, collect, start, texts } = create(t)
