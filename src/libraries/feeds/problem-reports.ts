@@ -209,7 +209,13 @@ export class FeedReports {
     // `lyre feed read` ends its reading with a symbol.
     if (typeof error === 'symbol') return
     const text = `the handler of the feed ${this.feed} has failed at the entry ${id} of ${writer}, which the next read() passes again. To skip it, begin the handler with: if (entry.id === ${JSON.stringify(id)}) return`
-    logFailure(this.#scope.lyre, { code: 'entry-failed', subject: this.feed, text, error })
+    logFailure(this.#scope.lyre, {
+      code: 'entry-failed',
+      subject: this.feed,
+      itemId: id,
+      text,
+      error,
+    })
     usageWarningsOf(this.#scope.lyre).warn('entry-failed', text, isObject(error) ? error : {}, id)
   }
 

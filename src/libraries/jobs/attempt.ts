@@ -160,7 +160,8 @@ export class Attempt {
     const message = messageWithCauseOf(error, Credentials.of(scope.lyre))
     const text = `attempt ${attempt} of the job ${id} of the queue ${queue.name} has failed: ${message}`
     const subject = queue.name
-    scope.warn('handler-failed', text, { subject, topic: subject, severity: 'warning', error })
+    const about = { subject, topic: subject, itemId: id }
+    scope.warn('handler-failed', text, { ...about, severity: 'warning', error })
     return { ticket, type, message }
   }
 

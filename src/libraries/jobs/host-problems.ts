@@ -1,9 +1,17 @@
 // The problems of a queue that its host reports.
 
+import type { Job } from '../../../protocol/jobs/job-table.ts'
 import { overdueMsOf, type QueueSettings } from '../../../protocol/jobs/jobs.ts'
 import type { QueueMachine } from '../../../protocol/jobs/queue-machine.ts'
 import { ANY_WORKER } from '../../../protocol/jobs/ready-jobs.ts'
-import { formatCompactAge, formatSize, listNames, type Scope, sanitize } from '../kit.ts'
+import {
+  formatCompactAge,
+  formatSize,
+  listNames,
+  logFailure,
+  type Scope,
+  sanitize,
+} from '../kit.ts'
 import { workerServiceOf } from './definition.ts'
 import { directoryOf } from './directory.ts'
 import { JobError } from './errors.ts'
@@ -79,6 +87,14 @@ export class HostProblems {
     else if (this.#machine.jobs.bytes < (this.#fullAtBytes ?? 0)) this.handleRoom()
     this.#reviewHungJobs()
     this.#reviewWorkers()
+  }
+
+  /** Logs a job that has failed without an error of its handler, which its worker would log. */
+  handleChange({ id, state, error }: Job): void {
+    if (state !== 'failed' || error?.code !== 'interrupted') return
+    const subject = this.#name
+    const text = `the job ${id} of the queue ${subject} has failed: ${error.message}`
+    logFailure(this.#scope.lyre, { code: 'job-failed', subject, itemId: id, text, error })
   }
 
   #reviewFailures(): void {

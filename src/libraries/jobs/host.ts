@@ -199,6 +199,7 @@ export class Host {
       if (effect.type === 'save') {
         journal.add(effect.job, effect.isNew)
         journal.save()
+        this.problems.handleChange(effect.job)
       }
       for (const notify of this.#watchers.get(effect.job.id)) notify()
     }

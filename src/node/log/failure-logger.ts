@@ -24,9 +24,9 @@ export class FailureLogger {
     this.#recorder = recorder
   }
 
-  handleFailure({ code, subject, text, error }: Failure, now: number): void {
+  handleFailure({ code, subject, itemId, text, error }: Failure, now: number): void {
     if (!this.#recorder.isWanted('error', 'warning')) return
-    const key = `${code} ${subject} ${identityOf(error)}`
+    const key = `${code} ${subject} ${itemId} ${identityOf(error)}`
     const known = this.#known.get(key)
     if (known !== undefined) {
       known.repeatCount++

@@ -7,6 +7,8 @@ export interface Failure {
   readonly code: string
   /** The method or the loop. */
   readonly subject: string | undefined
+  /** The job or the entry. The failure of another one is no repeat, even with the same error. */
+  readonly itemId?: string | undefined
   readonly text: string
   readonly error: unknown
 }

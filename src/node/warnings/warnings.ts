@@ -36,6 +36,8 @@ export interface WarningOptions extends Omit<ProblemOptions, 'topic' | 'lastsMs'
   readonly perMinuteMax?: number | undefined
   /** The field `error` of the event. */
   readonly error?: unknown
+  /** See `Failure.itemId`. */
+  readonly itemId?: string
   /** The field `peerUuid` of the event. */
   readonly peerUuid?: string
 }
@@ -113,9 +115,9 @@ export class Warnings {
    */
   emit(code: WarningCode, text: string, options: WarningOptions = {}): void {
     if ('error' in options) {
-      const { error, subject } = options
+      const { error, subject, itemId } = options
       noteHandlerFailure({ error })
-      logFailure(this.#node, { code, subject, text, error })
+      logFailure(this.#node, { code, subject, itemId, text, error })
     }
     if (!this.#admit(code, options.topic ?? text, options)) return
     const error = 'error' in options ? { error: options.error } : undefined

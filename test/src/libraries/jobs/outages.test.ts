@@ -185,6 +185,23 @@ t.test('with attemptsMax 1, a lost job is interrupted until its result comes', a
   t.notOk(codesOf(office).includes('job-failed'))
 })
 
+t.test('each failed job is in the log with its id, even if all fail alike', async (t) => {
+  const { simulation, add, worker, run, office, until } = await openWarehouse(t, { attemptsMax: 1 })
+  const collector = simulation.createCollector({ level: 'error' })
+  const ids = []
+  collector.on('record', ({ record }) => ids.push(/the job (\w+) of/.exec(record.text)?.[1]))
+  await until(collector.start())
+  const ada = await worker('ada', ({ id, signal }) =>
+    id === 'lost' ? untilAborted(signal) : Promise.reject(new Error('jammed')),
+  )
+  for (const lyre of [office, ada]) lyre.logLevel = 'error'
+  for (const id of ['a', 'b', 'lost']) await add(id)
+  await run(10_000)
+  simulation.unplug('ada')
+  await run(200_000)
+  t.same(ids, ['a', 'b', 'lost'])
+})
+
 for (const fault of ['isFull', 'isReadOnly', 'isBroken']) {
   t.test(`a host whose disk ${fault} names the cause, and goes on afterwards`, async (t) => {
     const { simulation, add, worker, result, office, queue, until, starts, run, host } =
