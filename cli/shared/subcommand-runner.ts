@@ -2,6 +2,7 @@
 // run with a short-lived node, as in `lyre peers`, `send`, `watch`, `trace`, `doctor` and `bench`.
 
 import type { Writable } from 'node:stream'
+import { onAbort } from '../../src/base/abort-signals.ts'
 import {
   createCollector,
   createLyre,
@@ -192,7 +193,8 @@ export async function perform(
   const leaving = new AbortController()
   const output = new JsonOutput(stdout, () => leaving.abort(1), errors)
   const leave = () => leaving.abort(signal.reason)
-  signal.addEventListener('abort', leave)
+  // An install runs one of these for each machine.
+  const unlisten = onAbort(signal, leave)
   if (signal.aborted) leave()
 
   const json = settings.json === true
@@ -224,7 +226,7 @@ export async function perform(
     if (!leaving.signal.aborted || error !== leaving.signal.reason) throw error
     return Number(leaving.signal.reason)
   } finally {
-    signal.removeEventListener('abort', leave)
+    unlisten()
     output.release()
   }
 }
