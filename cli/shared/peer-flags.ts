@@ -1,7 +1,7 @@
 // The flag --peer, and resolving its value to peers.
 
 import type { Command } from 'commander'
-import { type KnownPeer, matchesPeer, SHORT_UUID } from '../../src/base/peer-words.ts'
+import { isShownAs, type KnownPeer, matchesPeer, SHORT_UUID } from '../../src/base/peer-words.ts'
 import { comparePeers, sorted } from '../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
@@ -46,7 +46,7 @@ export function withPeerFilter(
   what: string,
   options: PeerFlagOptions = {},
 ): Command {
-  const text = `only ${what} the peer with this name or uuid; can be given several times`
+  const text = `only ${what} the peer or machine with this name or uuid; can be given several times`
   const parsePeers = repeated(parseText)
   subcommand.addOption(createFlag('--peer <peer>', text, options.prefix).argParser(parsePeers))
   return withAlias(subcommand, parsePeers, options)
@@ -78,7 +78,7 @@ function withAlias(
 
 /** Whether a peer passes the --peer filter. */
 export function isChosen(peer: KnownPeer, { peer: words }: PeerFilterSettings): boolean {
-  return words?.some((word) => matchesPeer(peer, word)) ?? true
+  return words?.some((word) => isShownAs(peer, word)) ?? true
 }
 
 /**

@@ -22,6 +22,16 @@ export function matchesPeer({ name, uuid = '', headers = {} }: KnownPeer, word: 
   return digits !== undefined && before === name && uuid.startsWith(digits)
 }
 
+/** Like matchesPeer(), for a filter of what is shown, where a machine includes its programs. */
+export function isShownAs(peer: KnownPeer, word: string): boolean {
+  return matchesPeer(peer, word) || isProgramOf(peer, word)
+}
+
+/** Whether the peer has a name such as `pi-3/player`, and `machine` is `pi-3`. */
+export function isProgramOf({ name }: KnownPeer, machine: string): boolean {
+  return name.startsWith(`${machine}/`)
+}
+
 /**
  * Whether a word of --expect means this peer.
  * @param isEnforced whether a list of devices vouches for names. A stable id or a bare prefix then

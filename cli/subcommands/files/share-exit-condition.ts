@@ -1,6 +1,6 @@
 // Decides when `lyre share` ends, and with which code.
 
-import { isExpectedAs } from '../../../src/base/peer-words.ts'
+import { isExpectedAs, isProgramOf } from '../../../src/base/peer-words.ts'
 import { sorted } from '../../../src/base/sort-order.ts'
 import type { FleetMember } from '../../../src/libraries/files/index.ts'
 
@@ -60,13 +60,16 @@ export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalSta
 }
 
 /**
- * The members that match a name, including clones. Skips the stale members that a machine without a
+ * The members that match a name, including clones and the programs of a machine. Skips the stale members that a machine without a
  * status of its own leaves behind when it restarts.
  */
 function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
-  const all = fleet.filter(({ peer }) => isExpectedAs(peer, name))
-  const current = all.filter(
-    ({ isHere, state }) => isHere || state === 'done' || state === 'failed',
-  )
-  return current.length > 0 ? current : all
+  const machine = name.replace(/\.local$/, '')
+  const all = fleet.filter(({ peer }) => isExpectedAs(peer, name) || isProgramOf(peer, machine))
+  const isCurrent = ({ isHere, state }: FleetMember): boolean =>
+    isHere || state === 'done' || state === 'failed'
+  // One program of a machine does not stand in for another that has left unfinished.
+  const programOf = ({ peer }: FleetMember): string => (isProgramOf(peer, machine) ? peer.name : '')
+  const current = new Set(all.filter(isCurrent).map(programOf))
+  return all.filter((member) => isCurrent(member) || !current.has(programOf(member)))
 }

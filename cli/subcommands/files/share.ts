@@ -54,7 +54,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--count <n>', 'end when this many peers have everything', integer(1))
     .option(
       '--expect <peers>',
-      'end when the peers with these names or uuids have it: pi1,pi2',
+      'end when these peers, or the programs that fetch on these machines, have it: pi1,pi2',
       commaSeparated(parseText),
     )
     .option(

@@ -2,7 +2,7 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import { LOG_EVENTS } from '../../../protocol/log/log.ts'
-import { matchesPeer } from '../../../src/base/peer-words.ts'
+import { isShownAs } from '../../../src/base/peer-words.ts'
 import { LOG_LEVELS, type LogLevel, type LogLine, UsageError } from '../../../src/index.ts'
 import { uncoloured } from '../../../src/json-lines/strip-ansi.ts'
 import { parseDuration, parseText, parseTime } from '../../shared/flags.ts'
@@ -124,7 +124,7 @@ function levelOf(level: string): number {
  */
 export function isNodeCalled(node: LogLine['node'], called: string): boolean {
   const hash = node.uuid === undefined ? node.hash?.toString(16).padStart(4, '0') : undefined
-  return hash === called || node.stableId === called || matchesPeer(node, called)
+  return hash === called || node.stableId === called || isShownAs(node, called)
 }
 
 /** The largest age of a file, in milliseconds. */

@@ -2,7 +2,7 @@
 // line for each message. Messages of nodes for which there is no column are described in words.
 
 import { BoundedCache } from '../../../src/base/bounded-cache.ts'
-import { matchesPeer } from '../../../src/base/peer-words.ts'
+import { isShownAs } from '../../../src/base/peer-words.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import { fill } from '../../terminal/table.ts'
 import { textWidth } from '../../terminal/text-width.ts'
@@ -51,9 +51,12 @@ export class Participants {
     const { node, peer } = line
     const isEnd = (uuid: string | null, call: string) =>
       uuid !== null &&
-      (matchesPeer({ name: this.#names.get(uuid) ?? uuid, uuid }, call) ||
+      (isShownAs({ name: this.#names.get(uuid) ?? uuid, uuid }, call) ||
         (call.length >= 4 && uuid.startsWith(call)))
-    if (!who.every((call) => isEnd(node, call) || isEnd(peer, call))) return false
+    // Each word needs an end of its own, because the name of a machine also fits its programs.
+    const fits = (ends: readonly (string | null)[]) =>
+      [...new Set(who)].every((call, index) => isEnd(ends[index] ?? null, call))
+    if (!fits([node, peer]) && !fits([peer, node])) return false
     if (where.length === 0) return true
     return line.type === 'message' && line.group !== undefined && where.includes(line.group)
   }

@@ -51,6 +51,17 @@ t.test('a peer is called by its name, its stable id, or digits of its uuid', asy
   for (const word of ['bo', '4f1c2', 'eve#4f1c2a', 'bbbbbb']) t.notOk(matchesPeer(peer, word), word)
 })
 
+t.test('the name of a machine includes its programs only in what is shown', async (t) => {
+  const names = ['pi-3', 'pi-3/player', 'pi-30/player']
+  const { simulation } = await startNodes(t, ...names.map((name) => ({ name })))
+  const { text } = await lyre(['peers', '--peer', 'pi-3', '--json'], { simulation })
+  t.same(
+    JSON.parse(text).peers.map(({ name }) => name),
+    ['pi-3', 'pi-3/player'],
+  )
+  t.notOk(matchesPeer({ name: 'pi-3/player' }, 'pi-3'))
+})
+
 t.test('each list is sorted, and --peer narrows it', async (t) => {
   const { run, pi10 } = await startPis(t)
   for (const subcommand of LISTS) {

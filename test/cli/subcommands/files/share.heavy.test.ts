@@ -39,6 +39,10 @@ t.test('the flags decide when the command ends, and with which code', async (t) 
     [{ expect }, 'a:done b:left', 'waits', 1],
     [{ expect }, 'a:done b:left b:done', 'ends', 0],
     [{ expect }, 'a:done b:done b:failed', 'ends', 1],
+    [{ expect }, 'a/x:done b/x:done bb/x:failed', 'ends', 0],
+    [{ expect }, 'a:done b:done b/x:fetching', 'waits', 1],
+    [{ expect }, 'a:done b/x:done b/y:left', 'waits', 1],
+    [{ expect }, 'a:done b/x:left b/x:done', 'ends', 0],
   ]
 
   for (const [goal, fleet, ...wanted] of cases) {
