@@ -32,6 +32,13 @@ export function isVisitor({ headers }: { readonly headers: Headers }): boolean {
   return headers[VISITOR_HEADER] === 'yes'
 }
 
+/** The header of a node that stands for a person, such as a chat, and so may vanish at any time. */
+export const PERSON_HEADER = 'lyre-person'
+
+export function isPerson({ headers }: { readonly headers: Headers }): boolean {
+  return headers[PERSON_HEADER] === 'yes'
+}
+
 /** The header of a visitor that joins groups which its user has not named, only to display them. */
 export const OBSERVER_HEADER = 'lyre-observer'
 /**

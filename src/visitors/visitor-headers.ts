@@ -1,10 +1,17 @@
 // Some subcommands, such as `lyre peers`, join the network only to look around or to do one thing.
 // Their nodes are visitors, and a header says so, so that chats do not announce or count them.
 
-import { isObserver, isVisitor, OBSERVER_HEADER, VISITOR_HEADER } from '../../protocol/zre/zre.ts'
+import {
+  isObserver,
+  isPerson,
+  isVisitor,
+  OBSERVER_HEADER,
+  PERSON_HEADER,
+  VISITOR_HEADER,
+} from '../../protocol/zre/zre.ts'
 import type { LyreOptions, Peer } from '../index.ts'
 
-export { isObserver, isVisitor }
+export { isObserver, isPerson, isVisitor }
 
 const TAB_HEADER = 'lyre-browser'
 const PUBLISHER_HEADER = 'lyre-publisher'
@@ -17,6 +24,11 @@ const PUBLISHER_HEADER = 'lyre-publisher'
 export function asVisitor(options: LyreOptions, observes = false): LyreOptions {
   const added = { [VISITOR_HEADER]: 'yes', ...(observes && { [OBSERVER_HEADER]: 'yes' }) }
   return { ...options, isInternal: true, headers: { ...options.headers, ...added } }
+}
+
+/** Marks the node of a chat, which no peer misses when its laptop is closed. */
+export function asPerson(options: LyreOptions): LyreOptions {
+  return { ...options, isInternal: true, headers: { ...options.headers, [PERSON_HEADER]: 'yes' } }
 }
 
 /** The headers of a visitor that offers files. Only the members of its group see the offer. */

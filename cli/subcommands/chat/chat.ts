@@ -3,6 +3,7 @@
 
 import { createLyre, type Lyre } from '../../../src/index.ts'
 import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
+import { asPerson } from '../../../src/visitors/visitor-headers.ts'
 import { type NodeSettings, nodeOptions } from '../../shared/flags.ts'
 import { serveMetrics } from '../../shared/metrics-server.ts'
 import { pauseOrThrow, search } from '../../shared/subcommand-runner.ts'
@@ -45,7 +46,7 @@ export async function chat(settings: ChatSettings, signal: AbortSignal): Promise
   let lyre: Lyre
   const person = withIdentity(settings)
   const create = (name = settings.name ?? defaultName()) => {
-    lyre = createLyre({ ...nodeOptions({ ...person, name }), want: [], isInternal: true })
+    lyre = createLyre(asPerson({ ...nodeOptions({ ...person, name }), want: [] }))
     return lyre
   }
   await serveMetrics(settings, () => lyre)

@@ -6,6 +6,7 @@ import { createSocket } from 'node:dgram'
 import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import { createLyre } from '../../../src/index.ts'
 import { parsePort } from '../../../src/node/options/flag-options.ts'
+import { asPerson } from '../../../src/visitors/visitor-headers.ts'
 import { type NodeSettings, nodeOptions, withJson, withName } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
@@ -64,7 +65,7 @@ async function demonstrate(settings: NodeSettings, { signal }: ProcessIo): Promi
     ].join('\n')
     const person = withIdentity({ interface: [LOOPBACK], port })
     return await runChat(
-      (nick = name) => createLyre({ ...nodeOptions({ ...person, name: nick }), isInternal: true }),
+      (nick = name) => createLyre(asPerson(nodeOptions({ ...person, name: nick }))),
       {
         groups: [DEMO_GROUP],
         signal,

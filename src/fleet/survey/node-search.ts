@@ -23,10 +23,10 @@ export async function searchNodes(lyre: Lyre, options: FindOptions): Promise<Nod
     .peers.filter((peer) => isUnconnected(peer) && peer.source !== 'gossip')
     .filter(({ source, unreachable }) => source === 'list' || unreachable === null)
     .filter(({ uuid }) => !synced.missing.some((peer) => peer.uuid === uuid))
-  if (!synced.missing.some(isUnconnected)) return { ...synced, leftOut: bystanders }
+  if (synced.missing.length === 0) return { ...synced, leftOut: bystanders }
 
   // If the endpoint stands in for the name, no peer knows what the node is.
-  const chats = ofChats.missing.filter((peer) => isUnconnected(peer) && peer.name !== peer.endpoint)
+  const chats = ofChats.missing.filter(({ name, endpoint }) => name !== endpoint)
   const missing = synced.missing.filter(({ uuid }) => !chats.some((chat) => chat.uuid === uuid))
   return { isComplete: missing.length === 0, missing, leftOut: [...bystanders, ...chats] }
 }

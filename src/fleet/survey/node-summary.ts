@@ -7,7 +7,7 @@ import { isExpectedAs } from '../../base/peer-words.ts'
 import { compareTexts, sorted } from '../../base/sort-order.ts'
 import { pluralize } from '../../base/wording.ts'
 import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../index.ts'
-import { isNameless, isTab, isVisitor } from '../../visitors/visitor-headers.ts'
+import { isNameless, isPerson, isTab, isVisitor } from '../../visitors/visitor-headers.ts'
 import { listingOf } from '../common/device-listing.ts'
 import { type DeviceRow, deviceOfName, deviceRowsOf } from './device-presence.ts'
 import type { NodeSearch } from './node-search.ts'
@@ -93,7 +93,7 @@ export function surveyOf(
   const isMissed = (peer: Peer) =>
     peer.state !== 'entered' && reports.some(({ subject }) => subject === peer.name)
   const present = all
-    .filter(({ peer }) => !isMissed(peer))
+    .filter((status) => !isMissed(status.peer) && !isAsleep(status))
     .map((status) => ({
       ...status,
       problems: [...loopsOf(status.peer), ...status.problems.filter((one) => !isAboutOther(one))],
@@ -125,6 +125,15 @@ function withoutBlocked(reports: readonly Problem[], all: readonly PeerStatus[])
       count(reports, 'peer-missing') > count(problems, 'program-blocked')
     )
   })
+}
+
+function isUnanswered({ peer, state }: PeerStatus): boolean {
+  return state === 'pending' || peer.state !== 'entered'
+}
+
+/** A person may close the laptop at any time, which says nothing about the installation. */
+function isAsleep(status: PeerStatus): boolean {
+  return isPerson(status.peer) && isUnanswered(status)
 }
 
 function isSevere({ severity }: Problem): boolean {
@@ -167,7 +176,7 @@ function doubtsOf(
   if (all.length + missing.length === 0) return ['no peer has answered']
 
   const doubts = isComplete || missing.length > 0 ? [] : ['the search for nodes did not end']
-  const pending = all.filter(({ peer, state }) => state === 'pending' || peer.state !== 'entered')
+  const pending = all.filter((status) => isUnanswered(status) && !isAsleep(status))
   const absent = missing.filter(({ uuid }) => !all.some(({ peer }) => peer.uuid === uuid))
   const silent = [...pending.map(({ peer }) => peer), ...absent]
   if (silent.length > 0) doubts.push(`no answer from ${listOf(silent.map(({ name }) => name))}`)

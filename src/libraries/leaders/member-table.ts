@@ -52,7 +52,8 @@ export class MemberTable {
     listen(lyre, 'value', ({ peer, key, value }: ValueEvent) => {
       if (!key.startsWith(ROLE_PREFIX)) return
       const role = key.slice(ROLE_PREFIX.length)
-      if (value !== undefined) this.#rights.refusal(peer, 'lead', role)
+      // A value with only a term is that of a fence, which needs no right.
+      if (readMemberStatus(value) !== undefined) this.#rights.refusal(peer, 'lead', role)
       this.#notify(role)
     })
     for (const type of ['silent', 'heard', 'stop'] as const)
@@ -74,7 +75,6 @@ export class MemberTable {
   publishFence(role: string, term: number): void {
     if (term <= (this.#fenced.get(role) ?? 0)) return
     this.#fenced.set(role, term)
-    this.#rights.refusal(this.#lyre, 'lead', role)
     try {
       this.publish(role, this.#own.get(role))
     } catch (error) {

@@ -5,6 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
 import type { StalledSession } from '../../../protocol/peers/liveness/stalled-sessions.ts'
+import { isPerson } from '../../../protocol/zre/zre.ts'
 import { createWarning } from '../../base/warn.ts'
 import type { NodePart, PeerChange } from '../node-part.ts'
 import type { Problems } from '../warnings/problems.ts'
@@ -53,7 +54,8 @@ export class DeliveryProblems implements NodePart {
     if (event.cause !== 'limit') return
     const textOf = (count: number) =>
       `${count} messages to ${name} were dropped, because it read too slowly: wait for drained(), or set overflow`
-    this.#problems.lose('peer-too-slow', event.lost, textOf, { subject: name })
+    const severity = isPerson(event.peer) ? 'warning' : 'problem'
+    this.#problems.lose('peer-too-slow', event.lost, textOf, { subject: name, severity })
   }
 
   handleTrace({ type, uuid = '', count = 0 }: Trace): void {

@@ -6,7 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { type SilenceTimeouts, sweepIntervalMs } from '../../../protocol/peers/peer/liveness.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { taggedName } from '../../../protocol/status/status.ts'
-import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
+import { BROWSER_HEADER, ID_HEADER, isPerson, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import type { NodePart, PeerChange } from '../node-part.ts'
 import { KIND_ENTRIES_MAX, LOSS_MS, type Problems } from '../warnings/problems.ts'
 import { CrashLoops } from './crash-loops.ts'
@@ -286,11 +286,11 @@ export class MissingPeers implements NodePart {
 }
 
 /**
- * Skips browser tabs, which come and go, and nodes with neither a name nor an id, which cannot be
+ * Skips browser tabs and people, which come and go, and nodes with neither a name nor an id, which cannot be
  * recognized after a restart.
  */
 function isWatched({ uuid, name, headers }: Peer): boolean {
-  if (Object.hasOwn(headers, BROWSER_HEADER)) return false
+  if (Object.hasOwn(headers, BROWSER_HEADER) || isPerson({ headers })) return false
   return !isNameless({ uuid, name }) || Object.hasOwn(headers, ID_HEADER)
 }
 

@@ -46,7 +46,7 @@ interface Codes {
    * Loss: a peer read too slowly, and its queue was dropped.
    * @see docs/guide/guarantees.md#queue-limits
    */
-  'peer-too-slow': Code<'status', 'problem'>
+  'peer-too-slow': Code<'status', 'problem' | 'warning'>
   /** Loss: messages waited for a peer that did not come back. */
   'messages-lost': Code<'status', 'warning'>
   /**

@@ -5,7 +5,7 @@ import { hintsOf } from '../../../cli/shared/event-formatter.ts'
 import { ChatStatus } from '../../../cli/subcommands/chat/status.ts'
 import { UnreachedMembers } from '../../../cli/subcommands/chat/unreached-members.ts'
 import type { Lyre, LyreOptions } from '../../../src/index.ts'
-import { asVisitor } from '../../../src/visitors/visitor-headers.ts'
+import { asPerson, asVisitor } from '../../../src/visitors/visitor-headers.ts'
 import { lyre } from '../../support/command.ts'
 import { startDoors } from '../../support/fleet.ts'
 
@@ -78,6 +78,22 @@ t.test('the command of another laptop does not fail status, or use up --wait', a
     t.ok(tookMs < (isChat ? 15_000 : 3_000), `it took ${tookMs} ms`)
   }
 })
+
+for (const fault of ['partition', 'kill']) {
+  t.test(`a chat does not fail status at any time after a ${fault}`, async (t) => {
+    for (const afterMs of [0, 3_000, 8_000, 20_000, 45_000]) {
+      const { simulation, run } = await start(t)
+      const tom = simulation.createLyre(asPerson({ name: 'tom', state: '/tom' }))
+      new ChatStatus(tom, { topic: () => {}, away: () => {} }).enter(tom)
+      await simulation.runUntil(tom.start())
+      await simulation.run(12_000)
+      if (fault === 'kill') simulation.crash(tom, { by: 'kill' })
+      else simulation.partition([[tom]])
+      await simulation.run(afterMs)
+      t.has(await run('status'), { code: 0 }, `after ${afterMs} ms`)
+    }
+  })
+}
 
 t.test('call --all names a node that its peers miss, without a wait', async (t) => {
   const { simulation, run } = await start(t)

@@ -55,6 +55,19 @@ t.test('a device without the right moves no election and no fence', async (t) =>
     t.match(node.texts('forbidden'), wholeList([/lyre allow reader lead pump/]))
 })
 
+t.test('a fence without the right is no problem on any node', async (t) => {
+  const { network, admit, start, until, run } = await plant(t)
+  network.admit('valve', { roles: [] })
+  admit('a')
+  const a = await start('a')
+  const valve = await start('valve')
+  a.contend(['a'])
+  await until(() => a.term)
+  await until(fence(valve.lyre, 'pump', a.term))
+  await run(3_000)
+  t.same([a.lyre.problems(), valve.lyre.problems()], [[], []])
+})
+
 for (const voters of [['a'], 'none']) {
   t.test(`with the voters ${voters}, a leader needs its right`, async (t) => {
     const { owner, admit, start, until, run } = await plant(t)
