@@ -60,8 +60,8 @@ export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalSta
 }
 
 /**
- * The members that match a name, including clones and the programs of a machine. Skips the stale members that a machine without a
- * status of its own leaves behind when it restarts.
+ * The members that match a name, including clones and the programs of a machine. Skips the stale
+ * members that a machine without a status of its own leaves behind when it restarts.
  */
 function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
   const machine = name.replace(/\.local$/, '')

@@ -291,7 +291,9 @@ export class FeedReports {
     this.#scope.lose('feed-invalid', 1, textOf, { subject: this.feed, topic })
   }
 
-  /** The reader has set an entry aside. Nothing is lost, so the problem ends with noteSetAside(). */
+  /**
+   * The reader has set an entry aside. Nothing is lost, so the problem ends with noteSetAside().
+   */
   handleSetAside(writer: string, failure: string): void {
     const sum = (this.#asideCounts.get(writer) ?? 0) + 1
     this.#asideCounts.set(writer, sum)

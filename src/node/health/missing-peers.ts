@@ -286,8 +286,8 @@ export class MissingPeers implements NodePart {
 }
 
 /**
- * Skips browser tabs and people, which come and go, and nodes with neither a name nor an id, which cannot be
- * recognized after a restart.
+ * Skips browser tabs and people, which come and go, and nodes with neither a name nor an id, which
+ * cannot be recognized after a restart.
  */
 function isWatched({ uuid, name, headers }: Peer): boolean {
   if (Object.hasOwn(headers, BROWSER_HEADER) || isPerson({ headers })) return false

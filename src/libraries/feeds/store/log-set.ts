@@ -47,7 +47,9 @@ export class LogSet {
   /** The logs that were written since their last flush(). */
   readonly #written = new Set<Log>()
   #charge = 0
-  /** The free space beyond twice the reserve. Undefined in memory, and while it is of no concern. */
+  /**
+   * The free space beyond twice the reserve. Undefined in memory, and while it is of no concern.
+   */
   #roomBytes: number | undefined
   /** The size at the opening, or when a reader was last known. Forgetting it deletes nothing. */
   #heldBytes: number
@@ -373,7 +375,9 @@ export class LogSet {
     return countOf(subtract(heldUpTo(log, last), this.#context.readOf(log.summary)))
   }
 
-  /** Like #countUnread(), but without a known reader, entries that a reader has had count as read. */
+  /**
+   * Like #countUnread(), but without a known reader, entries that a reader has had count as read.
+   */
   #countWanted(log: Log, last: number): number {
     return !this.#knowsReader && this.#isDelivered(log, last) ? 0 : this.#countUnread(log, last)
   }
