@@ -59,12 +59,21 @@ export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalSta
   }
 }
 
+/** Whether a name of --expect means programs, of which the search may still find more. */
+export function expectsPrograms(fleet: readonly FleetMember[], { expect = [] }: Goal): boolean {
+  return expect.some((name) => fleet.some(({ peer }) => isProgramOf(peer, machineOf(name))))
+}
+
+function machineOf(name: string): string {
+  return name.replace(/\.local$/, '')
+}
+
 /**
  * The members that match a name, including clones and the programs of a machine. Skips the stale
  * members that a machine without a status of its own leaves behind when it restarts.
  */
 function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
-  const machine = name.replace(/\.local$/, '')
+  const machine = machineOf(name)
   const all = fleet.filter(({ peer }) => isExpectedAs(peer, name) || isProgramOf(peer, machine))
   const isCurrent = ({ isHere, state }: FleetMember): boolean =>
     isHere || state === 'done' || state === 'failed'

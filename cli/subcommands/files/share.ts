@@ -26,7 +26,7 @@ import { expandWildcards } from '../../shared/wildcards.ts'
 import { FleetReport } from './fleet-report.ts'
 import { listOf } from './formatting.ts'
 import { showReading } from './read-progress.ts'
-import { type Goal, goalStatusOf } from './share-exit-condition.ts'
+import { expectsPrograms, type Goal, goalStatusOf } from './share-exit-condition.ts'
 
 const NAME = `${USER_NAME}; a new version needs the same one`
 /** How often the command polls for a new version. */
@@ -155,6 +155,11 @@ function follow(
 ): Promise<{ fleet: readonly FleetMember[]; isLate: boolean }> {
   return new Promise((resolve) => {
     let cancelTick = () => {}
+    let hasSearched = false
+    const endSearch = (): void => {
+      hasSearched = true
+    }
+    if (goal.expect !== undefined) lyre.synced({ signal }).then(endSearch, endSearch)
 
     const end = (isLate: boolean) => {
       cancelTick()
@@ -169,7 +174,8 @@ function follow(
       const fleet = sortedFleet(share)
       report.update(fleet)
       const { isReached, isLost } = goalStatusOf(fleet, goal)
-      if (isReached || isLost || signal.aborted) end(false)
+      const isComplete = hasSearched || !expectsPrograms(fleet, goal)
+      if ((isReached && isComplete) || isLost || signal.aborted) end(false)
     }
 
     const { wait } = goal

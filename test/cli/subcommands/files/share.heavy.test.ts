@@ -3,7 +3,10 @@
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { goalStatusOf } from '../../../../cli/subcommands/files/share-exit-condition.ts'
+import {
+  expectsPrograms,
+  goalStatusOf,
+} from '../../../../cli/subcommands/files/share-exit-condition.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_LINKS } from '../../../support/platform.ts'
@@ -50,6 +53,14 @@ t.test('the flags decide when the command ends, and with which code', async (t) 
     const found = [isReached || isLost ? 'ends' : 'waits', isSuccess ? 0 : 1]
     t.same(found, wanted, `${JSON.stringify(goal)} ${fleet}`)
   }
+})
+
+t.test('only the name of a machine with programs needs the end of the search', async (t) => {
+  const fleet = fleetOf('a:done b/x:done')
+  t.same(
+    ['a', 'b', 'b.local', 'b/x'].map((name) => expectsPrograms(fleet, { expect: [name] })),
+    [false, true, true, false],
+  )
 })
 
 t.test('--expect names the machine that failed and its file, also as JSON', async (t) => {
