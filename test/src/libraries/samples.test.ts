@@ -125,6 +125,32 @@ t.test('a run that was saved before its end counts as cut', async (t) => {
   t.match(texts.join('\n'), /watered\nthe last run ended without a stop/)
 })
 
+t.test('the records of stopped runs arrive from the backlog, in their order', async (t) => {
+  const simulation = new Simulation({ seed: 2 })
+  copy('unsent-log-backlog', simulation.disk('job'), '/state')
+  const job = simulation.createLyre({ state: '/state', log: { level: 'info' } }, { machine: 'job' })
+  const collector = simulation.createCollector()
+  const texts = []
+  collector.on('record', ({ record }) => record.event === 'text' && texts.push(record.text))
+
+  await simulation.runUntil(Promise.all([collector.start(), job.start()]))
+  await simulation.run(10_000)
+  t.same(
+    texts,
+    Array.from({ length: 10 }, (_, index) => `watered ${index + 1}`),
+  )
+})
+
+t.test('a map counts the saved downtime of an entry', async (t) => {
+  const building = new Building(t)
+  copy('maps-downtime', building.disk('door'), '/state/maps')
+  const door = await building.open('door')
+  t.same(door.all(), { guest: 'Ada', limit: 21 })
+  building.simulation.setWallClock('door', 86_400_000)
+  await building.run(600_000)
+  t.same(door.all(), { limit: 21 })
+})
+
 t.test('a map keeps its loser, and knows which write no other holder has', async (t) => {
   const building = new Building(t)
   copy('maps-conflicts', building.disk('jury'), '/state/maps')
