@@ -9,5 +9,8 @@ export default scenario(
     eventually('the status is ok', () => problems().every(({ severity }) => severity === 'warning'))
     sometimes('it heats', () => heaters.copies.some(({ output }) => output.includes('heating')))
   },
-  { time: 'random' }, // each seed begins at another date and time
+  {
+    time: 'random', // each seed begins at another date and time
+    calmMs: 120_000, // peers report repeated crashes for up to two minutes
+  },
 )
