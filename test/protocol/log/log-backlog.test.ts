@@ -35,7 +35,7 @@ t.test('only stopped runs that the main file would cut need a backlog (log.md 8.
   t.equal(countOf(runOf(1, 300, false)), 0)
   t.equal(countOf(runOf(1, 300)), 3)
   t.equal(countOf(runOf(1, 100), runOf(2, 100, false)), 1)
-  t.equal(countOf(...Array.from({ length: 40 }, (_, epoch) => runOf(epoch, 1))), 1)
+  t.equal(countOf(...Array.from({ length: 40 }, (_, epoch) => runOf(epoch, 1, epoch === 10))), 1)
   t.strictSame(Object.keys(EMPTY.mainFileOf([runOf(1, 1)], [])), ['runs'])
 })
 
@@ -49,7 +49,8 @@ t.test('the files give each run back whole, in its order (log.md 8.9)', async (t
     [3, 1],
   )
   t.strictSame(spansOf(restore(main, backlog)), spansOf(runs))
-  t.strictSame(spansOf(restore({ runs: [] }, backlog)), [[2, 1, 300]], 'even without the order')
+  const unordered = restore({ runs: main.runs }, backlog).map(({ epoch }) => epoch)
+  t.strictSame(unordered, [2, 3, 1], 'without the order, the backlog comes first')
 })
 
 t.test('the main file has the latest records of its writer too (log.md 8.9)', async (t) => {

@@ -19,6 +19,7 @@ import {
   type Headers,
   type Hello,
   isNextHeader,
+  isPerson,
   TEXT_BYTES_MAX,
   writeHeader,
   type ZreCommand,
@@ -448,5 +449,12 @@ t.test('the next header of a row differs only in its sequence, which is one high
   t.strictSame(
     [follows('A', 256), follows('A', 257), follows('B', 256), follows('AB', 256)],
     [true, false, false, false],
+  )
+})
+
+t.test('a header marks the node of a person', async (t) => {
+  t.same(
+    [isPerson({ headers: { 'lyre-person': 'yes' } }), isPerson({ headers: {} })],
+    [true, false],
   )
 })
