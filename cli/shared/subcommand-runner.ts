@@ -2,7 +2,6 @@
 // run with a short-lived node, as in `lyre peers`, `send`, `watch`, `trace`, `doctor` and `bench`.
 
 import type { Writable } from 'node:stream'
-import { onAbort } from '../../src/base/abort-signals.ts'
 import {
   createCollector,
   createLyre,
@@ -193,8 +192,7 @@ export async function perform(
   const leaving = new AbortController()
   const output = new JsonOutput(stdout, () => leaving.abort(1), errors)
   const leave = () => leaving.abort(signal.reason)
-  // An install runs one of these for each machine.
-  const unlisten = onAbort(signal, leave)
+  signal.addEventListener('abort', leave)
   if (signal.aborted) leave()
 
   const json = settings.json === true
@@ -226,7 +224,7 @@ export async function perform(
     if (!leaving.signal.aborted || error !== leaving.signal.reason) throw error
     return Number(leaving.signal.reason)
   } finally {
-    unlisten()
+    signal.removeEventListener('abort', leave)
     output.release()
   }
 }

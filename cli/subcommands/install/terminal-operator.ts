@@ -87,7 +87,9 @@ export function createOperator(flags: InstallFlags, given: ProcessIo, hooks: Vis
 
     async visit(act, options) {
       let acted: ReturnType<typeof act> | undefined
-      await visit({ ...network, ...options }, io, (context) => {
+      // Many machines may have a visit at once, and each one listens to its signal.
+      const signal = AbortSignal.any([io.signal])
+      await visit({ ...network, ...options }, { ...io, signal }, (context) => {
         acted = act({
           ...context,
           hints: () => hintsOfSearch(context.lyre),

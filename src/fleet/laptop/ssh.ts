@@ -3,7 +3,6 @@
 
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import { onAbort } from '../../base/abort-signals.ts'
 import type { Environment } from '../../node/options/flag-options.ts'
 import { typedWord } from '../common/typed-commands.ts'
 import type { Installer } from '../installer/installer.ts'
@@ -50,12 +49,10 @@ const NOT_STARTED = 'cannot start the installer with ssh and sudo'
  */
 export async function connect(host: string, options: SshOptions): Promise<Target> {
   const { app, pack, variables, signal, askPassword } = options
-  signal.throwIfAborted()
   const flags = ['-T', ...KEEP_ALIVE, ...(options.isBatch ? BATCH_MODE : [])]
-  const child = spawn('ssh', [...flags, '--', host, 'sh'], { env: variables })
-  // The option `signal` would add a listener for each machine, and Node.js warns above ten.
-  const unlisten = onAbort(signal, () => child.kill())
-  child.on('close', unlisten)
+  // A derived signal adds no listener to the one of all machines, where Node.js warns above ten.
+  const ownSignal = AbortSignal.any([signal])
+  const child = spawn('ssh', [...flags, '--', host, 'sh'], { env: variables, signal: ownSignal })
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   const closed = new Promise((resolve) => child.on('close', resolve))
   const errors: string[] = []

@@ -9,7 +9,7 @@ import { newFolder } from '../../support/folders.ts'
 import { NEEDS_MODES } from '../../support/platform.ts'
 
 t.test(
-  'twelve connections share one listener, and an abort ends them all',
+  'twelve connections add no listener to their signal, and an abort ends them all',
   NEEDS_MODES,
   async (t) => {
     const folder = newFolder(t)
@@ -23,7 +23,7 @@ t.test(
       askPassword: async () => '',
     }
     const connections = Array.from({ length: 12 }, (_, index) => connect(`pi-${index}`, options))
-    t.equal(getEventListeners(controller.signal, 'abort').length, 1)
+    t.equal(getEventListeners(controller.signal, 'abort').length, 0)
 
     controller.abort()
     await Promise.all(connections.map((one) => t.rejects(one, { name: 'AbortError' })))
