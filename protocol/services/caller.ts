@@ -42,8 +42,6 @@ export interface CallRequest {
   readonly method: string
   /** Only this peer. Default: any that serves it. */
   readonly uuid?: Uuid | undefined
-  /** Whether each server gets such a call. It then needs none that has exited. Default: false. */
-  readonly isForAll?: boolean | undefined
   /** Only peers with this uuid, name or stable id. Default: any. */
   readonly name?: string | undefined
   readonly isIdempotent: boolean
@@ -71,6 +69,11 @@ export interface CallReceiver {
   /** A result, the beginning of a stream, a value or the end of it. */
   handleAnswer(message: CalleeMessage, uuid: Uuid): void
   handleFailure(failure: CallFailure): void
+  /**
+   * The call has never reached the socket of a server that exits, and still has this time to start.
+   * @returns true if the receiver has cancelled it, and looks for a server itself.
+   */
+  handleUnsent?(leftMs: number): boolean
 }
 
 /** The callbacks of a caller. */
@@ -341,14 +344,15 @@ export class Caller {
    * These calls have never reached the socket of a peer, so they wait for a server again
    * (calls.md 2.10). Call handleExit() next.
    */
-  handleUnsent(uuid: Uuid, ids: readonly number[]): void {
+  handleUnsent(uuid: Uuid, ids: readonly number[], now: number): void {
     for (const id of ids) {
       const call = this.#calls.get(id)
-      if (!call?.places.includes(uuid) || call.request.isForAll) continue
+      if (!call?.places.includes(uuid)) continue
       call.places = call.places.filter((place) => place !== uuid)
       if (call.places.length > 0) continue
       call.timeoutAt = call.startBy
-      this.#wait(call)
+      const isTakenBack = now < call.startBy && call.receiver.handleUnsent?.(call.startBy - now)
+      if (!isTakenBack) this.#wait(call)
     }
   }
 

@@ -57,7 +57,7 @@ export class CallLedger {
 
   /** The handler of a call begins. */
   handleStart(server: SimulatedNode, number: number): void {
-    const { clock, recentFaults } = this.#around
+    const { clock } = this.#around
     const call = this.#unstarted.get(number)
     const node = { simulated: server }
     this.#unstarted.delete(number)
@@ -66,9 +66,8 @@ export class CallLedger {
       return
     }
 
-    // The monotonic clock of a server stands still while its machine sleeps.
     const ageMs = clock.now - call.at
-    if (ageMs <= call.timeoutMs + START_MS || recentFaults.wasPaused([server], call.at)) return
+    if (ageMs <= call.timeoutMs + START_MS) return
     const seen = `it ${Math.round(ageMs)} ms after it was made`
     this.#report('I32', { node, expected: 'no call to start after its timeout', seen })
   }

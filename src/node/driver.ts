@@ -55,13 +55,16 @@ export class Driver implements ElapsedTime {
   sleptMs = 0
   /** Set when the process exits, so that no later turn can write a message. */
   writesAtOnce = false
+  /** True from a long block or sleep until the node has read what has happened to its connections. */
+  mayHaveDeadConnections = false
   readonly parts: NodeParts
   readonly #node: NodeContext
   readonly #waiters: Waiters
   readonly #emit: (event: LyreEvent) => void
   readonly #handlers: DriverHandlers
   #running: Running | undefined
-  readonly #standstillMs: number
+  /** After a longer block or sleep, peers replace their connections (harmony.md 5.17). */
+  readonly #pauseMsMax: number
   readonly #sleepWatch: SleepWatch
   #isDraining = false
   /**
@@ -82,7 +85,7 @@ export class Driver implements ElapsedTime {
     this.#waiters = node.waiters
     this.#emit = handlers.emit
     this.#handlers = handlers
-    this.#standstillMs = node.settings.expiredTimeoutMs * STANDSTILL_SHARE
+    this.#pauseMsMax = node.settings.evasiveTimeoutMs * STANDSTILL_SHARE
     this.#sleepWatch = new SleepWatch(node.host.clock)
     this.#lastNow = Number.NEGATIVE_INFINITY
   }
@@ -95,9 +98,13 @@ export class Driver implements ElapsedTime {
     return this.#since(now)
   }
 
+  withSleep(): number {
+    return this.now() + this.sleptMs
+  }
+
   #handleJump(sleptMs: number): void {
     this.sleptMs += sleptMs
-    if (sleptMs > this.#standstillMs) this.#handlers.stoodStill()
+    if (sleptMs > this.#pauseMsMax) this.#handlePause(sleptMs)
     this.#handlers.clockJumped(sleptMs)
   }
 
@@ -274,6 +281,8 @@ export class Driver implements ElapsedTime {
         // Parts come first, because Harmony may forget the connection.
         this.#dispatchConnection(connection, change)
         harmony.handleConnection(connection, change, this.now())
+        // A node without peers has no timer, so its first connection follows a pause.
+        if (change.type === 'up') this.mayHaveDeadConnections = false
         if (change.type === 'pong') wire?.handleAnswer(connection)
         this.run()
         this.#waiters.settle()
@@ -327,8 +336,13 @@ export class Driver implements ElapsedTime {
     const lastNow = this.#lastNow
     if (readAt <= lastNow) return lastNow
     this.#lastNow = readAt
-    if (readAt - lastNow > this.#standstillMs) this.#handlers.stoodStill()
+    if (readAt - lastNow > this.#pauseMsMax) this.#handlePause(readAt - lastNow)
     return readAt
+  }
+
+  #handlePause(ms: number): void {
+    this.mayHaveDeadConnections = true
+    if (ms > this.#node.settings.expiredTimeoutMs * STANDSTILL_SHARE) this.#handlers.stoodStill()
   }
 
   // Time.
@@ -354,6 +368,7 @@ export class Driver implements ElapsedTime {
     const { harmony } = this.#node
     const { list } = this.parts
     const now = this.now()
+    this.mayHaveDeadConnections = false
     const sleptMs = this.#handlers.checkAddresses(now)
     for (const part of list) part.handleDelay?.({ lateMs, sleptMs })
     for (const part of list) part.handleTimeout?.(now)
@@ -376,7 +391,7 @@ export class Driver implements ElapsedTime {
 /** How many commands share one reading of the clock. */
 const COMMANDS_AT_ONCE = 32
 const FIRST_COMMANDS = 4
-/** After a block of this share of the expired timeout, peers may have forgotten the node. */
+/** After a block of this share of a timeout, peers may have reached that timeout. */
 const STANDSTILL_SHARE = 0.9
 
 /**

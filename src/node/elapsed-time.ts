@@ -12,6 +12,8 @@ export interface ElapsedTime {
   now(): number
   /** The total time that now() has left out, because the machine slept. */
   readonly sleptMs: number
+  /** now() plus `sleptMs`. */
+  withSleep(): number
 }
 
 /** Compares the three clocks of a machine. */

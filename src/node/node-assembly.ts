@@ -429,7 +429,7 @@ export class NodeAssembly {
       stoodStill: () => this.core.settings.isInternal || this.core.sender.reunion.begin(),
       clockJumped: (sleptMs) => {
         if (sleptMs > 0) this.core.listeners.emit(SLEPT, sleptMs)
-        else this.core.host.clock.defer(() => this.values?.sendClock())
+        this.values?.handleJump(sleptMs)
       },
       unsentCalls: (calls) => this.core.listeners.emit(UNSENT_CALLS, calls),
       checked: () => {

@@ -28,7 +28,7 @@ function passes(options: RunOptions): Promise<boolean> {
 for (const mutant of MUTANTS) {
   t.test(`a node that ${mutant.name} is found`, async (t) => {
     const found: string[] = []
-    for (const seed of SEEDS) {
+    for (const seed of mutant.seeds ?? SEEDS) {
       t.ok(await passes(optionsOf(mutant, seed)), `unbroken, seed ${seed}`)
       const restore = mutant.make()
       const { findings = [] } = await run(planRun(optionsOf(mutant, seed))).finally(restore)

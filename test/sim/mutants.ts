@@ -33,6 +33,8 @@ export type Mutant = {
   readonly faults?: string
   readonly workload?: WorkloadName
   readonly fidelity?: 'wire' | 'message'
+  /** For a defect that shows only in rare runs. */
+  readonly seeds?: readonly number[]
   /**
    * Replaces the methods.
    * @returns a function that restores them.
@@ -615,6 +617,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'fails the calls that never left',
     breaks: ['I32'],
     workload: 'obvious',
+    seeds: [5, 13],
     make: () => wrap(Caller.prototype, 'handleUnsent', () => {}),
   },
   {
@@ -627,6 +630,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'writes into dead connections after a block',
     breaks: ['I27', 'I32'],
     workload: 'obvious',
+    seeds: [13],
     make: () => wrap(Mesh.prototype, 'withhold', () => {}),
   },
   {

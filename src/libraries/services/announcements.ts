@@ -13,7 +13,7 @@ import {
   NAME_BYTES_MAX,
 } from '../../../protocol/services/calls.ts'
 import { type Frames, fits } from '../../../protocol/zre/zre.ts'
-import type { Channel, Lyre, ResettableTimer, Scope } from '../kit.ts'
+import { type Channel, type Lyre, type ResettableTimer, type Scope, timeOf } from '../kit.ts'
 import type { CallRights } from './call-rights.ts'
 
 /** The shortest time between two announcements of a node's load. Answers carry the load as well. */
@@ -190,7 +190,7 @@ export class Announcements {
   #encodeCatalog(): Frames {
     const value = [...this.#services.values()]
     // The time 0 would say that this node takes no deadlines.
-    const sentAt = Math.max(1, Math.floor(this.#lyre.clock.now()))
+    const sentAt = Math.max(1, Math.floor(timeOf(this.#lyre).withSleep()))
     const { roomBytes } = this.#callee
     return encodeCallMessage({ type: 'catalog', id: 0, sentAt, roomBytes, value })
   }

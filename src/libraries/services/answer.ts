@@ -19,6 +19,8 @@ export interface AnswerSink {
   /** The result of a method that returns no stream. */
   resolve(value: unknown): void
   fail(error: unknown): void
+  /** Takes the call back, because its only server has exited before the call left. */
+  takeBack?(args: readonly unknown[], leftMs: number): void
 }
 
 type Settle = (value: unknown) => void

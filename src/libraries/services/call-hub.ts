@@ -86,6 +86,7 @@ export class Hub {
   readonly #heldEvents: ReturnType<typeof heldEventsOf>
   /** The peers whose send queues are congested. Calls to them are held back. */
   readonly #slowPeers: SlowPeers
+  /** The callee's times include sleep, because its callers go on counting meanwhile. */
   readonly #time: ReturnType<typeof timeOf>
   readonly #timer: ResettableTimer
   readonly #finishing = new FinishingCalls()
@@ -193,6 +194,7 @@ export class Hub {
         this.#caller.handleUnsent(
           uuid,
           heads.map((head) => (head as CallHead).id),
+          this.#time.now(),
         )
       },
     })
@@ -349,7 +351,7 @@ export class Hub {
         if (this.#refuses(peer, message)) return
         // The program has to see the `enter` of a caller before its handler runs.
         this.#heldEvents.releasePeer(uuid)
-        this.#callee.handleMessage(uuid, message, memoryBytes, this.lyre.clock.now())
+        this.#callee.handleMessage(uuid, message, memoryBytes, this.#time.withSleep())
         this.#startSoon()
         return
 
@@ -376,7 +378,7 @@ export class Hub {
       case 'confirm':
       case 'clock':
         if ('sendsReceipts' in message) this.#pacer.add(uuid)
-        this.#callee.handleMessage(uuid, message, 0, this.lyre.clock.now())
+        this.#callee.handleMessage(uuid, message, 0, this.#time.withSleep())
         if (this.#callee.isReady) this.#startSoon()
         break
 
@@ -438,7 +440,7 @@ export class Hub {
       const peer = lyre.peer(uuid)
       return peer && rights.refusalToServe(peer, service)
     }, lyre.clock.now())
-    this.#callee.forbid((call) => this.#refusalOf(call), lyre.clock.now())
+    this.#callee.forbid((call) => this.#refusalOf(call), this.#time.withSleep())
     if (changed.length > 0) this.#notifyWatchers()
     this.#handleCalleeChange()
   }
@@ -483,12 +485,11 @@ export class Hub {
   }
 
   #start(): void {
-    const { clock } = this.lyre
-    let now = clock.now()
+    let now = this.#time.withSleep()
     const endAt = now + TURN_MS
     for (let call = this.#callee.next(now); call !== undefined; call = this.#callee.next(now)) {
       this.runner.run(call)
-      now = clock.now()
+      now = this.#time.withSleep()
       if (now < endAt) continue
       this.#startSoon()
       break
@@ -531,14 +532,15 @@ export class Hub {
   handleTimeout(): void {
     const now = this.#time.now()
     this.#caller.handleTimeout(now)
-    this.#callee.handleTimeout(now)
+    this.#callee.handleTimeout(now + this.#time.sleptMs)
     this.#handleCalleeChange()
   }
 
   #arm(): void {
     // A stopped node sets no timer for expiring remembered calls, because it would keep the process
     // alive.
-    const forgetAt = this.lyre.state === 'stopped' ? NEVER : this.#callee.pollTimeout()
+    const forgetAt =
+      this.lyre.state === 'stopped' ? NEVER : this.#callee.pollTimeout() - this.#time.sleptMs
     this.#timer.by(Math.min(this.#caller.pollTimeout(), forgetAt))
   }
 }

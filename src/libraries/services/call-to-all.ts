@@ -21,7 +21,7 @@ export class CallToAll implements OpenCallToAll {
   /** What the program gets. */
   readonly answer: Replies
   readonly #hub: Hub
-  readonly #target: CallTarget
+  #target: CallTarget
   #args: readonly unknown[]
   readonly #site: CallSite
   readonly #calls = new Set<Call>()
@@ -154,7 +154,7 @@ export class CallToAll implements OpenCallToAll {
 
     const call = new Call(
       this.#hub,
-      { ...this.#target, uuid: peer.uuid, isForAll: true },
+      { ...this.#target, uuid: peer.uuid },
       {
         begin: () => {
           this.#forgetIfDelivered()
@@ -165,6 +165,12 @@ export class CallToAll implements OpenCallToAll {
         end,
         resolve: (value) => reply({ value }),
         fail: (error) => reply({ error: error as Error }),
+        takeBack: (args, leftMs) => {
+          this.#args = args
+          this.#target = { ...this.#target, timeoutMs: Math.ceil(leftMs) }
+          // The hub still lists the server, until it has handled the exit.
+          this.#hub.lyre.clock.defer(() => this.#callAgain(call, peer))
+        },
       },
       this.#site,
     )
@@ -172,6 +178,20 @@ export class CallToAll implements OpenCallToAll {
     this.#calls.add(call)
     this.#called.set(peer.uuid, { name: peer.name, call })
     return call
+  }
+
+  /** Looks for servers as if the call had just been made, in place of one that has exited. */
+  #callAgain(call: Call, { uuid }: Peer): void {
+    if (!this.#hub.lastCalls.toAll.has(this)) return
+    this.#called.delete(uuid)
+    this.#calls.delete(call)
+    if (this.#hub.lyre.state === 'stopped') this.replies.fail(this.#errorOf('stop'))
+    else {
+      this.#search?.close()
+      this.#hub.lastCalls.toAll.add(this)
+      this.#emptyResult = undefined
+      this.#beginSearch()
+    }
   }
 
   #endSearch(synced: Synced): void {
@@ -212,9 +232,14 @@ export class CallToAll implements OpenCallToAll {
     if (this.#called.size > 0 || this.#search === undefined) return
     if (type === 'unserved' && this.#emptyResult?.missing.length)
       this.#reportMissing(this.#emptyResult)
-    this.#hub.meter.count('out', this.#target, type)
-    const request = this.#target
     this.#search?.close()
+    this.replies.fail(this.#errorOf(type))
+  }
+
+  /** Also counts the failure. */
+  #errorOf(type: 'unserved' | 'stop'): Error {
+    const request = this.#target
+    this.#hub.meter.count('out', request, type)
     const error = errorOf({ type }, request, {
       hub: this.#hub,
       peer: undefined,
@@ -222,7 +247,7 @@ export class CallToAll implements OpenCallToAll {
     })
     withOrigin(error, { request, peer: undefined, site: this.#site })
     beginAttempt(this.#site, request)?.fail(error)
-    this.replies.fail(error)
+    return error
   }
 
   #cancel(): void {

@@ -153,6 +153,14 @@ export class Call implements CallReceiver {
     this.#runLast(() => this.#fail(error, outcome))
   }
 
+  handleUnsent(leftMs: number): boolean {
+    const call = this.#call
+    if (call === undefined || this.#sink.takeBack === undefined) return false
+    this.#end('exit')
+    this.#sink.takeBack(call.args, leftMs)
+    return true
+  }
+
   #send(args: readonly unknown[], isHeld: boolean): void {
     try {
       const call = this.#hub.call(this.#target, { args, receiver: this, isHeld })

@@ -9,6 +9,7 @@ import {
   noteDone,
   type Scope,
   type SendQueues,
+  timeOf,
   UsageError,
 } from '../kit.ts'
 import type { AnswerPacer } from './answer-pacer.ts'
@@ -101,6 +102,7 @@ interface RunnerParts {
 export class Runner {
   readonly services = new Map<string, ServedService>()
   readonly #lyre: Lyre
+  readonly #time: ReturnType<typeof timeOf>
   readonly #callee: Callee
   readonly #meter: CallMeter
   readonly #pacer: AnswerPacer
@@ -113,6 +115,7 @@ export class Runner {
   /** @param changed called when the callee may have a call to start, or a new timeout. */
   constructor(scope: Scope, { callee, meter, pacer, queues }: RunnerParts, changed: () => void) {
     this.#lyre = scope.lyre
+    this.#time = timeOf(scope.lyre)
     this.#callee = callee
     this.#meter = meter
     this.#pacer = pacer
@@ -175,7 +178,7 @@ export class Runner {
       return
     }
 
-    const beganAt = this.#lyre.clock.now()
+    const beganAt = this.#time.withSleep()
     const run: Run = {
       call,
       served,
@@ -326,7 +329,7 @@ export class Runner {
   /** Answers a call that reaches no handler. */
   #reject(call: IncomingCall, error: CallError): void {
     this.#meter.count('in', NAMELESS, 'failed')
-    this.#callee.finish(call, { type: 'error', ...describeError(error) }, this.#lyre.clock.now())
+    this.#callee.finish(call, { type: 'error', ...describeError(error) }, this.#time.withSleep())
     this.#changed()
   }
 
@@ -348,7 +351,7 @@ export class Runner {
     call.run = undefined
     HandlerContext.end(run.context)
     this.#failures.handleProgress(call)
-    const now = this.#lyre.clock.now()
+    const now = this.#time.withSleep()
     const outcome: Outcome = call.isAborted ? { type: 'end' } : given
     const failure = this.#send(run, () => this.#callee.finish(call, outcome, now))
     if (failure !== undefined) this.#callee.finish(call, failure, now)

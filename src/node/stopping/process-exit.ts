@@ -33,7 +33,7 @@ export function endAtExit(
 }
 
 function sendLastMessages(
-  { harmony, lifecycle }: NodeCore,
+  { driver, harmony, lifecycle }: NodeCore,
   warning: UnsentWarning,
   code: number,
 ): Exit {
@@ -44,7 +44,8 @@ function sendLastMessages(
     usageWarnings: [],
     callees: new Set(),
     write: () => mesh?.flush(),
-    isFlushed: (connection, unreadBytes) => mesh?.isFlushed(connection, unreadBytes) === true,
+    isFlushed: (connection, unreadBytes) =>
+      !driver.mayHaveDeadConnections && mesh?.isFlushed(connection, unreadBytes) === true,
   }
   harmony.lastDeliveries.sendWaitingShouts()
   // Write first, because a handler of a warning may end the process at once.

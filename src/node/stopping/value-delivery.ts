@@ -10,7 +10,7 @@ import { type OwnEntry, outlivesNode } from '../../../protocol/values/own-values
 import type { Channels } from '../channels/channels.ts'
 import type { PublicNode } from '../public-node.ts'
 import type { DeliveryLimits, Exit, ReportUnsent, Sharing, Unsent } from '../run/stop-tasks.ts'
-import { isAwaitedByStop, VALUES_CHANNEL, type Values } from '../values/values.ts'
+import { isAwaitedByStop, isOfProgram, VALUES_CHANNEL, type Values } from '../values/values.ts'
 import { meetChannel } from './young-node-delivery.ts'
 
 const GROUP = groupOfChannel(VALUES_CHANNEL)
@@ -34,7 +34,7 @@ export class ValueDelivery {
   }
 
   deliver(limits: DeliveryLimits, report: ReportUnsent): Promise<void> | undefined {
-    if (this.#ownValues().length === 0) return undefined
+    if (!this.#values.outgoing.entries().some(({ key }) => isOfProgram(key))) return undefined
 
     // A node that has just started does not know its peers yet. And a peer that has just entered
     // needs a moment to open the channel of values.

@@ -21,6 +21,7 @@ import {
   decodeValue,
   encodeClock,
   encodeValueOrThrow,
+  encodeValues,
   TIMED_REVISION,
   VALUE_KEY_BYTES_MAX,
 } from '../../../protocol/values/values.ts'
@@ -167,7 +168,9 @@ export class Values {
     const subscriptionsOf = (uuid: Uuid) => this.#peerSubscriptions.of(uuid)
     this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, subscriptionsOf)
 
-    this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(this.#now())))
+    this.#timer = node.clock.timer(() =>
+      this.#forget(this.#theirs.handleTimeout(this.#node.time.withSleep())),
+    )
     this.#showTimer = node.clock.timer(() => this.#show())
 
     // Subscribe before the channel opens, or peers would send all their values (values.md 4.2).
@@ -185,7 +188,7 @@ export class Values {
     this.#channel.on('enter', ({ peer }) => this.#enter(peer))
     this.#channel.on('exit', ({ peer }) => {
       this.#own.handleExit(peer.uuid)
-      this.#forget(this.#theirs.handleExit(peer, this.#now()))
+      this.#forget(this.#theirs.handleExit(peer, this.#node.time.withSleep()))
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
@@ -221,7 +224,7 @@ export class Values {
     }
 
     const data = value === undefined ? undefined : encodeOwnValue(key, value, dates)
-    const terms = { group, keepMs: Math.round(keepMs), at: this.#now() - ageMs }
+    const terms = { group, keepMs: Math.round(keepMs), at: this.#node.time.withSleep() - ageMs }
     if (data !== undefined) this.#store(key, { data, ...terms })
     else if (isOfProgram(key)) this.#own.delete(key, terms)
     else this.#own.set(key, undefined)
@@ -258,7 +261,7 @@ export class Values {
   }
 
   own(): OwnValue[] {
-    const now = this.#now()
+    const now = this.#node.time.withSleep()
     return this.#own.list().map(({ key, data, group, keepMs, at }) => {
       return { key, value: decodeValue(data), ageMs: Math.round(now - at), group, keepMs }
     })
@@ -273,7 +276,7 @@ export class Values {
       const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
       this.#node.warn(createWarning('value-unwanted', text))
     }
-    const known = this.#theirs.list(key, this.#now())
+    const known = this.#theirs.list(key, this.#node.time.withSleep())
     return known.filter((value) => isWanted(this.#shown, value.key))
   }
 
@@ -299,7 +302,7 @@ export class Values {
     const withdraw = this.#ownSubscriptions.add(subscriptions, { isSeen: false })
     const hear = (change: ValueChange) => isWanted(subscriptions, change.key) && listener(change)
     this.#unseenListeners.add(hear)
-    for (const { isOld, ...known } of this.#theirs.list(undefined, this.#now())) {
+    for (const { isOld, ...known } of this.#theirs.list(undefined, this.#node.time.withSleep())) {
       if (!isOld) hear({ ...known, previous: undefined })
     }
     return () => {
@@ -338,7 +341,7 @@ export class Values {
   /** The list of devices has changed. */
   reconsider(): void {
     this.#checkOwn()
-    this.#notify(this.#theirs.reconsider(this.#now()))
+    this.#notify(this.#theirs.reconsider(this.#node.time.withSleep()))
   }
 
   /**
@@ -376,7 +379,10 @@ export class Values {
       return
     this.#shown = after
     const changes: ValueChange[] = []
-    for (const { isOld: _, ...known } of this.#theirs.list(undefined, this.#now())) {
+    for (const { isOld: _, ...known } of this.#theirs.list(
+      undefined,
+      this.#node.time.withSleep(),
+    )) {
       const isShown = isWanted(after, known.key)
       if (isShown === isWanted(before, known.key)) continue
       if (isShown) changes.push({ ...known, previous: undefined })
@@ -414,7 +420,7 @@ export class Values {
   #read(peer: Peer, content: readonly Uint8Array[]): void {
     const { refusedCount } = this.#theirs
     try {
-      const changes = this.#theirs.handleMessage(peer, content, this.#now())
+      const changes = this.#theirs.handleMessage(peer, content, this.#node.time.withSleep())
       if (this.#theirs.refusedCount > refusedCount) this.#node.count('values-limit')
       this.#notify(changes)
     } catch (error) {
@@ -434,7 +440,10 @@ export class Values {
   #send(uuid: Uuid): void {
     const tracked = this.#own.pendingFor(uuid).filter(isAwaitedByStop)
     const isTimed = this.#node.revisionOf(uuid) >= TIMED_REVISION
-    for (const message of this.#own.take(uuid, this.#now(), { withScopes: true, isTimed })) {
+    for (const message of this.#own.take(uuid, this.#node.time.withSleep(), {
+      withScopes: true,
+      isTimed,
+    })) {
       this.#channel.send(uuid, message)
     }
     if (tracked.length === 0) return
@@ -447,23 +456,25 @@ export class Values {
   #planClock(): void {
     const { clock } = this.#node
     this.#clockTimer ??= clock.timer(() => {
-      this.sendClock()
+      // Unlike a clock, this message changes nothing at a reader if it is late.
+      this.#sendTime((sentAt) => encodeValues({ isAll: false, entries: [], sentAt }))
       this.#planClock()
     })
     this.#clockTimer.set(clock.now() + CLOCK_INTERVAL_MS)
   }
 
-  /** Sends our time to the peers that have values of the program (values.md 7.3). */
-  sendClock(): void {
-    for (const { uuid } of this.#channel.peers()) {
-      if (this.#node.revisionOf(uuid) >= TIMED_REVISION && this.#own.keysAt(uuid).some(isOfProgram))
-        this.#channel.send(uuid, encodeClock(this.#now()))
-    }
+  /** The wall clock has jumped. `sleptMs` is 0 unless the machine has slept. */
+  handleJump(sleptMs: number): void {
+    if (sleptMs > 0) this.#forget([])
+    else this.#node.clock.defer(() => this.#sendTime(encodeClock))
   }
 
-  #now(): number {
-    const { time } = this.#node
-    return time.now() + time.sleptMs
+  /** Sends our time to the peers that have values of the program (values.md 7.3 and 7.4). */
+  #sendTime(encode: (now: number) => Uint8Array): void {
+    for (const { uuid } of this.#channel.peers()) {
+      if (this.#node.revisionOf(uuid) >= TIMED_REVISION && this.#own.keysAt(uuid).some(isOfProgram))
+        this.#channel.send(uuid, encode(this.#node.time.withSleep()))
+    }
   }
 
   /**

@@ -225,7 +225,7 @@ t.test('a call that never left goes to the next server, in time (calls.md 2.10)'
   caller.handleSleep(5_000)
   caller.handleServices(ADA, { services: ['door'], running: 0 }, 1)
   up.length = 0
-  caller.handleUnsent(BOB, [early.id, late.id, 99])
+  caller.handleUnsent(BOB, [early.id, late.id, 99], 1)
   caller.handleExit(BOB, 1)
   caller.handleTimeout(1)
   t.same(

@@ -47,7 +47,7 @@ t.test(
   },
 )
 
-t.test('the clock of an owner replaces what a reader knows of it (values.md 7.3)', async (t) => {
+t.test('the clock of an owner replaces what a reader knows of it (values.md 7.4)', async (t) => {
   const known = new PeerValues()
   const run = runOf(known, 1)
   run.send(0)

@@ -60,10 +60,29 @@ t.test('a call that may have reached its server fails with exit', async (t) => {
   t.same([await finish(answer), booked], [['exit'], []])
 })
 
-t.test('all() does not wait for the return of a killed server', async (t) => {
+t.test('all() reaches the next server in place of a killed one', async (t) => {
+  const { kiosk, booked, startServer, kill, finish } = await meet(t)
+  await kill()
+  const answer = outcome(Promise.resolve(all(kiosk, till).book(1)))
+  await startServer()
+  t.match([await finish(answer), booked], [[{ length: 1 }], { length: 1 }])
+})
+
+t.test('without a next server, all() fails as if it had just been called', async (t) => {
   const { kiosk, kill, finish } = await meet(t)
   await kill()
-  t.same(await finish(Promise.resolve(all(kiosk, till).book(1))), ['exit'])
+  t.same(await finish(Promise.resolve(all(kiosk, till).book(1))), ['unserved'])
+})
+
+t.test('a call does not start late after a sleep of its server', async (t) => {
+  const { simulation, kiosk, server, booked, finish } = await meet(t)
+  simulation.pause(server, { by: 'suspend' })
+  t.same(await finish(use(kiosk, till, { timeoutMs: 2_000 }).book(1)), ['ERR_LYRE_TIMEOUT'])
+  simulation.crash(kiosk, { by: 'kill' })
+  await simulation.run(2_000)
+  simulation.resume(server)
+  await simulation.run(10_000)
+  t.same(booked, [])
 })
 
 t.test('the timeout of a call that never left counts on through a sleep', async (t) => {

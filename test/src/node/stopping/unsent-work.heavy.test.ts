@@ -105,6 +105,12 @@ async function begin(t, take = () => {}, level = 'info', searchMs = 0, want = un
   })
   await (searchMs === 0 ? lyre.start() : simulation.runUntil(lyre.start()))
 
+  async function block(ms) {
+    simulation.pause(owner)
+    await simulation.run(ms)
+    simulation.resume(owner)
+  }
+
   async function stop(options) {
     const beganAt = simulation.now
     await simulation.runUntil(lyre.stop(options))
@@ -119,7 +125,7 @@ async function begin(t, take = () => {}, level = 'info', searchMs = 0, want = un
     for (const watcher of watchers) watcher({ type: 'exit', code })
     simulation.crash(owner, { by: 'kill' })
   }
-  return { simulation, lyre, peer: nodes[0], seen, stop, stopBySignal, exit }
+  return { block, simulation, lyre, peer: nodes[0], seen, stop, stopBySignal, exit }
 }
 
 const beginUnwanted = (t, take) => begin(t, take, 'info', 0, [])
@@ -387,4 +393,17 @@ t.test('one warning at an exit names a value and a document', async (t) => {
   WORK['an edit of a document'].give(lyre)
   exit(0)
   t.match(seen.texts.join('\n'), /^.* the value of level, the document \S+ may be lost.*$/)
+})
+
+t.test('an exit after a block warns, because peers have replaced their connections', async (t) => {
+  for (const [ms, codes] of [
+    [2_000, []],
+    [8_000, ['work-unsent']],
+  ]) {
+    const { lyre, seen, block, exit } = await begin(t, WORK['a shout'].take, 'off', 2_000)
+    await block(ms)
+    lyre.shout('ALL', 'hello')
+    await exit(0)
+    t.same(seen.codes, codes, `${ms} ms`)
+  }
 })

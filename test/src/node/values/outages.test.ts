@@ -68,6 +68,30 @@ t.test('a later run deletes a kept value, and its stop waits for the reader', as
   t.same(door.values('alarm'), [])
 })
 
+t.test('a job that stops at once delivers the deletion of a value without keepMs', async (t) => {
+  const { simulation, door } = await meet(t)
+  const run = async (act) => {
+    const job = simulation.createLyre({ name: 'job', want: [] }, { machine: 'shed' })
+    await job.start()
+    act(job)
+    await simulation.runUntil(job.stop())
+    return door.values('alarm').length
+  }
+  t.equal(await run((job) => job.set('alarm', 'too warm', { keepMs: 60_000 })), 1)
+  t.equal(await run((job) => ['checking', undefined].map((it) => job.set('alarm', it))), 0)
+})
+
+t.test('a kept value expires while its reader sleeps', async (t) => {
+  const { simulation, sensor, door } = await meet(t)
+  sensor.set('motion', 1, { keepMs: 10_000 })
+  await simulation.runUntil(sensor.stop())
+  simulation.pause(door, { by: 'suspend' })
+  await simulation.run(15_000)
+  simulation.resume(door)
+  await simulation.run(1_500)
+  t.same(door.values('motion'), [])
+})
+
 t.test('a stop does not wait for the deletion of a value without keepMs', async (t) => {
   const { simulation, sensor } = await meet(t)
   const warnings = []
