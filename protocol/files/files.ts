@@ -163,6 +163,8 @@ export interface OfferValue {
   readonly turn?: readonly string[] | undefined
   /** Present if the publisher has a device key. Reading an offer does not verify it. */
   readonly signed?: SignedFacts | undefined
+  /** Set if a kept folder offers it after a restart. Only kept folders take it (files.md 7). */
+  readonly isRestored?: true | undefined
 }
 
 /** A message between two nodes. */
@@ -395,6 +397,16 @@ export function readOffer(announced: unknown): OfferValue | undefined {
   }
 }
 
+/**
+ * Reads the live value of a restored offer, which readOffer() ignores (files.md 7.1).
+ * @returns undefined for any other value.
+ */
+export function readRestoredOffer(announced: unknown): OfferValue | undefined {
+  const offer = readOffer(Object(announced).restored)
+  if (offer === undefined || (offer.release?.stage ?? 'open') !== 'open') return undefined
+  return { ...offer, source: false, isRestored: true }
+}
+
 function readOpenOffer(value: unknown): OfferValue | undefined {
   const outer = readVersion(value)
   if (outer === undefined) return undefined
@@ -411,8 +423,9 @@ function readOpenOffer(value: unknown): OfferValue | undefined {
  * The live value of an offer. A release that is not `open` is hidden, so that a reader
  * takes it only if it knows its stage (releases.md 3.2).
  */
-export function writeOffer(value: OfferValue, pieceSet: PieceSet): object {
+export function writeOffer({ isRestored, ...value }: OfferValue, pieceSet: PieceSet): object {
   const written = writeOpenOffer(value, pieceSet)
+  if (isRestored) return { restored: written }
   return (value.release?.stage ?? 'open') === 'open' ? written : { hidden: written }
 }
 

@@ -55,7 +55,9 @@ export class Driver implements ElapsedTime {
   sleptMs = 0
   /** Set when the process exits, so that no later turn can write a message. */
   writesAtOnce = false
-  /** True from a long block or sleep until the node has read what has happened to its connections. */
+  /**
+   * True from a long block or sleep until the node has read what has happened to its connections.
+   */
   mayHaveDeadConnections = false
   readonly parts: NodeParts
   readonly #node: NodeContext

@@ -31,7 +31,8 @@ const BENCHMARKS = new Map<string, Benchmark>(
     doors: { about: 'the processor time of each interface, beside a baseline', takes: OPTIONS },
     feeds: { about: 'feeds beside nats-server and mosquitto', takes: OPTIONS },
     files: {
-      about: 'speed, memory, whispers, swarm, small, change; needs Linux, nc, rsync and 10 GiB',
+      about:
+        'speed, memory, whispers, swarm, crowd, download, small, change; needs Linux, nc, rsync and 10 GiB',
       takes: '[CASE...]',
       command: [join(ROOT, 'test/network/run'), process.execPath],
     },

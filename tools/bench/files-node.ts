@@ -46,7 +46,9 @@ function report(event: FilesReport['event']): void {
 }
 
 async function whisper(times: number[], isOver: () => boolean): Promise<void> {
-  const [peer] = await lyre.waitForPeers(1)
+  const find = () => lyre.peers().find(({ name }) => name === 'share')
+  while (find() === undefined) await new Promise((resolve) => lyre.once('enter', resolve))
+  const peer = find()
   while (!isOver()) {
     const sentAt = performance.now()
     lyre.whisper(peer!, 'ping')

@@ -1,6 +1,6 @@
 /**
  * Measures files between machines in network namespaces:
- * `npm run bench -- files [speed] [memory] [whispers] [swarm] [small] [change]`.
+ * `npm run bench -- files [speed] [memory] [whispers] [swarm] [crowd] [download] [small] [change]`.
  * `swarm` needs 10 GiB in the temporary folder. Prints medians of three rounds, or of LYRE_ROUNDS.
  */
 
@@ -17,10 +17,12 @@ import { programPath } from './paths.ts'
 const MIB = 2 ** 20
 const GIB = 2 ** 30
 const RECEIVERS = 8
+const CROWD = 6
+const CROWD_BYTES = 10_000_000
 const SMALL_FILES = 10_000
 const WATCHED_FILES = 20_000
 const WATCH_MS = 30_000
-const MEASURES = { speed, memory, whispers, swarm, small, change }
+const MEASURES = { speed, memory, whispers, swarm, crowd, download, small, change }
 const NODE = programPath('files-node')
 
 const { LYRE_NETWORK_IS_PRIVATE, LYRE_ROUNDS = '3', LYRE_MIB = '1024' } = process.env
@@ -33,7 +35,7 @@ if (unknown !== undefined) {
 }
 const folder = mkdtempSync(join(tmpdir(), 'lyre-'))
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
-setTimeout(() => process.exit(1), 1_200_000).unref()
+setTimeout(() => process.exit(1), 2_400_000).unref()
 
 const shell = (line: string) => execFileSync('sh', ['-ec', line], { cwd: folder, encoding: 'utf8' })
 const on = (machine: number) => `nsenter --net=/run/netns/m${machine}`
@@ -178,6 +180,52 @@ async function swarm(): Promise<Record<string, number>> {
     'all sent, of 8 GiB': sent.reduce((sum, bytes) => sum + bytes) / RECEIVERS / GIB,
     'most memory more, MB': Math.max(...receivers.map(({ memoryBytes }) => memoryBytes)) / 1e6,
   }
+}
+
+/** Sends what all machines send through one queue of 10 Mbit/s, as a WiFi does. */
+function shareMedium(isShared: boolean): void {
+  shell(isShared ? 'ip link add air up type ifb' : 'ip link del air')
+  if (isShared) shell('tc qdisc add dev air root tbf rate 10mbit burst 32k latency 500ms')
+  for (let machine = 0; machine <= RECEIVERS; machine++) {
+    const port = `dev port${machine}`
+    if (!isShared) shell(`tc qdisc del ${port} ingress`)
+    else {
+      shell(`tc qdisc add ${port} ingress
+        tc filter add ${port} ingress u32 match u32 0 0 action mirred egress redirect dev air
+        ${on(machine)} ip route replace 10.9.0.0/24 dev eth0 congctl cubic`)
+    }
+  }
+}
+
+/** Six machines fetch a file on a shared medium, and the first one whispers to the publisher. */
+async function crowd(beside?: () => ChildProcess[]): Promise<Record<string, number>> {
+  createFile('film', CROWD_BYTES)
+  limit('pfifo')
+  shareMedium(true)
+  const others = beside?.() ?? []
+  const publisher = start(0, 'share', 'film')
+  await until(publisher, 'ready')
+
+  const nodes = Array.from({ length: CROWD }, (_, index) =>
+    start(index + 1, 'fetch', `to${index}`, index === 0 ? 'whispers' : ''),
+  )
+  const reports = await Promise.all(nodes.map((node) => until(node, 'done')))
+  await Promise.all([publisher, ...nodes, ...others].map(kill))
+  shareMedium(false)
+  shell('for to in to?; do cmp film $to/film; rm -r $to; done')
+  return {
+    'the last fetch, s': Math.max(...reports.map(({ ms }) => ms)) / 1e3,
+    'round trip of a whisper, median, ms': quantile(reports[0]!.busyTripsMs),
+  }
+}
+
+/** The same beside another program's download, which fills the queue. */
+function download(): Promise<Record<string, number>> {
+  const run = (line: string) => spawn('sh', ['-c', line], { stdio: 'ignore' })
+  return crowd(() => [
+    run(`exec ${on(CROWD + 1)} nc -dnl 9000 >/dev/null`),
+    run(`sleep 1; exec ${on(CROWD + 2)} nc 10.9.0.${CROWD + 2} 9000 </dev/zero`),
+  ])
 }
 
 /**

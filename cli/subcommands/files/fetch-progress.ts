@@ -49,17 +49,10 @@ export interface FetchSettings extends NodeSettings, WaitSettings {
 const TICK_MS = 1_000
 /** If no data arrives for this long, the command prints why the fetch is stalled. */
 const WAITING_MS = 10_000
-/**
- * How many fetches may wait for a holder to return. Bounded, because peers can create any number of
- * offers.
- */
-const ORPHANS_MAX = 64
 /** How many entries the text output lists. JSON output has all. */
 const ENTRIES_MAX = 100
 
 interface RunningFetch {
-  readonly offer: Offer
-  readonly giveUp: AbortController
   readonly name: string
   progress: FetchProgress
   /** When the last piece came. */
@@ -91,19 +84,26 @@ export class Fetches {
     this.#settings = settings
     this.#to = to
     this.#progress = new ProgressBar(visit.network)
-    // Forward the abort with one listener, because AbortSignal.any() would leak memory in the
-    // signal for each fetch.
-    visit.signal.addEventListener('abort', () => {
-      for (const { giveUp } of this.#running.values()) giveUp.abort(visit.signal.reason)
-    })
   }
 
+  /** Fetches an offer once. */
   add(offer: Offer): void {
-    const orphans = [...this.#running.values()].filter(({ offer }) => offer.peers.length === 0)
-    for (const { name, giveUp } of orphans.slice(0, -ORPHANS_MAX)) {
-      giveUp.abort(new Error(`no peer has ${name} any more`))
-    }
-    const pending = this.#fetch(offer).then((isComplete) => {
+    const { overwrite, max } = this.#settings
+    const fetched = offer.fetch({
+      to: this.#to,
+      signal: this.#visit.signal,
+      overwrite,
+      delete: this.#settings.delete,
+      bytesMax: max,
+      onProgress: (next) => this.advance(offer, next),
+    })
+    this.follow(offer, fetched)
+  }
+
+  /** Shows the progress and the outcome of a fetch. */
+  follow(offer: Offer, fetched: Promise<unknown>): void {
+    this.begin(offer)
+    const pending = this.#await(offer, fetched).then((isComplete) => {
       this.#pending.delete(pending)
       this.#hasFailed ||= !isComplete
     })
@@ -119,20 +119,14 @@ export class Fetches {
     return !this.#hasFailed
   }
 
-  /**
-   * Starts showing the progress of a fetch.
-   * @returns the signal that aborts the fetch.
-   */
-  begin(offer: Offer): AbortSignal {
-    const { signal, network } = this.#visit
+  /** Starts showing the progress of a fetch. */
+  begin(offer: Offer): void {
+    const { network } = this.#visit
     const { name, bytes: total } = offer
     const progress = { bytes: 0, total, holders: 0, isDiskFull: false, isChecking: true }
-    const giveUp = new AbortController()
     const movedAt = network.now
     if (this.#running.size === 0) this.#tick()
-    this.#running.set(offer, { offer, giveUp, name, progress, movedAt, reported: undefined })
-    if (signal.aborted) giveUp.abort(signal.reason)
-    return giveUp.signal
+    this.#running.set(offer, { name, progress, movedAt, reported: undefined })
   }
 
   advance(offer: Offer, next: FetchProgress): void {
@@ -192,20 +186,10 @@ export class Fetches {
     printError(sanitize(error instanceof Error ? error.message : String(error)), linesOf(entries))
   }
 
-  async #fetch(offer: Offer): Promise<boolean> {
+  async #await(offer: Offer, fetched: Promise<unknown>): Promise<boolean> {
     const { print, signal } = this.#visit
-    const { overwrite, max } = this.#settings
     try {
-      await offer
-        .fetch({
-          to: this.#to,
-          signal: this.begin(offer),
-          overwrite,
-          delete: this.#settings.delete,
-          bytesMax: max,
-          onProgress: (next) => this.advance(offer, next),
-        })
-        .finally(() => this.end(offer))
+      await fetched.finally(() => this.end(offer))
       this.showSuccess(offer)
       return true
     } catch (error) {

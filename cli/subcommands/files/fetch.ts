@@ -15,7 +15,7 @@ import { localProgramsOf } from '../../../src/fleet/updater/local-programs.ts'
 import { monitorPrograms } from '../../../src/fleet/updater/program-monitor.ts'
 import { servePrograms } from '../../../src/fleet/updater/program-server.ts'
 import { type Peer, UsageError } from '../../../src/index.ts'
-import { findOffers, type Offer, offers } from '../../../src/libraries/files/index.ts'
+import { findOffers, keepFolder, type Offer, offers } from '../../../src/libraries/files/index.ts'
 import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
 import { childVariablesOf } from '../../shared/child-environment.ts'
 import {
@@ -53,7 +53,7 @@ export function declare(subcommand: Subcommand): void {
   withPeer(subcommand, 'only what the peer with this name or uuid offers', {
     alias: '--from <peer>',
   })
-    .option('--watch', 'also get what is offered later, and serve it, until Ctrl-C')
+    .option('--watch', 'keep the folder like the offers, and serve them, until Ctrl-C')
     .option('--overwrite', 'replace files that have other content')
     .option('--delete', 'remove the files of earlier versions that the new one lacks')
     .option(
@@ -190,14 +190,17 @@ function fetch(
     if (installed && atomic) servePrograms(lyre, localProgramsOf(installed, atomic))
     const work = atomic ?? fetches
 
-    offers(lyre, group, (offer) => {
-      if (!accept(offer)) return
-      // Do not collect offers with --watch, because each would keep its manifest in memory until
-      // the command ends.
-      if (!settings.watch) found.push(offer)
-      if (list !== true && atomic === undefined) fetches.add(offer)
-      else if (list && settings.watch) show(visit, offer)
-    })
+    if (settings.watch && !list && !atomic) keep(visit, fetches, { settings, group, accept })
+    else {
+      offers(lyre, group, (offer) => {
+        if (!accept(offer)) return
+        // Do not collect offers with --watch, because each would keep its manifest in memory until
+        // the command ends.
+        if (!settings.watch) found.push(offer)
+        if (list !== true && atomic === undefined) fetches.add(offer)
+        else if (list && settings.watch) show(visit, offer)
+      })
+    }
 
     try {
       await lyre.start({ signal })
@@ -243,9 +246,30 @@ function fetch(
   })
 }
 
+/** The offers that `--watch` follows. */
+interface Kept {
+  readonly settings: FetchSettings
+  readonly group: string
+  readonly accept: (offer: Pick<Offer, 'name' | 'from'>) => boolean
+}
+
+function keep({ lyre, signal }: Visit, fetches: Fetches, { settings, group, accept }: Kept): void {
+  const folder = keepFolder(lyre, group, {
+    name: accept,
+    to: settings.to ?? '',
+    overwrite: settings.overwrite,
+    delete: settings.delete === true,
+    bytesMax: settings.max,
+    onFetch: (offer, fetched) => fetches.follow(offer, fetched),
+    onProgress: (progress, offer) => fetches.advance(offer, progress),
+  })
+  signal.addEventListener('abort', () => folder.close())
+}
+
 function printWarnings({ lyre, warn, printError }: Visit): void {
   lyre.on('warning', ({ code, text }) => code === 'offer-failed' && printError(sanitize(text), []))
   lyre.on('warning', ({ code, text }) => code === 'update-put-aside' && warn(sanitize(text)))
+  lyre.on('warning', ({ code, text }) => code === 'folder-mixed' && warn(sanitize(text)))
 }
 
 /** The offers that the command has looked for. */

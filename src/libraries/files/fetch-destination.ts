@@ -1,18 +1,19 @@
 // Writes a fetched version into its folder, by running these steps in order: scan, record, write,
 // rename, delete, fsync. The classes in receiving/ implement the steps.
 
-import type { Manifest, OfferId, SeriesId } from '../../../protocol/files/files.ts'
+import type { FileEntry, Manifest, OfferId, SeriesId } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { PieceTable } from '../../../protocol/files/piece-table.ts'
 import type { Proof } from '../../../protocol/files/signatures.ts'
 import { leavingLinks } from '../../../protocol/files/symlink-safety.ts'
-import { forEachAtOnce, UsageError } from '../kit.ts'
+import { forEachAtOnce, reserveOf, UsageError } from '../kit.ts'
 import type { FileStore } from './file-store.ts'
 import { AttributeWriter } from './receiving/attribute-writer.ts'
 import {
   concernsEntry,
   Failures,
   inTheWay,
+  isFull,
   type RetryWhileFull,
 } from './receiving/entry-failures.ts'
 import type { FetchContext } from './receiving/fetch-context.ts'
@@ -31,6 +32,19 @@ import {
 
 const HASH_BYTES = 32
 const FREE: Finding = { verdict: 'free' }
+/** After this many fetches in a row that newer versions have ended, none may ever finish. */
+const INTERRUPTIONS_MAX = 2
+const NO_ROOM = 'the disk has too little room for both'
+
+/** How a fetch replaces the version that a folder has: normally only when it has all pieces. */
+export interface Replacing {
+  /** How many fetches in a row a newer version has ended. */
+  readonly interruptionCount: number
+  /** Called when all pieces are on the disk, and no entry has failed. */
+  readonly before: (() => Promise<void>) | undefined
+  /** Called if the files are replaced one by one. */
+  readonly warn: (reason: string) => void
+}
 
 /** Where to write an offer. */
 export interface DestinationOptions {
@@ -61,6 +75,8 @@ export interface DestinationOptions {
   readonly overwrite: boolean
   /** Whether entries of earlier versions are removed. */
   readonly delete: boolean
+  /** Undefined if the version gets a folder of its own. */
+  readonly replacing?: Replacing | undefined
   /**
    * Keeps the write record in memory, so the folder gets neither a record file nor a list of
    * pieces.
@@ -99,10 +115,12 @@ export class Destination {
    */
   readonly #here = new Map<string, Finding>()
   readonly #earlier = new Map<string, Finding>()
+  /** The names under which earlier fetches have recorded each content. Only begin() needs it. */
+  #recorded = new Map<string, string[]>()
   #foundBytes = 0
 
   constructor(store: FileStore, options: DestinationOptions) {
-    const { folder, like, series, manifest, overwrite, retryWhileFull } = options
+    const { folder, like, series, manifest, overwrite } = options
     const inspector = new FolderInspector(store, folder, series, options.memory)
     const entries = [...manifest.files, ...manifest.folders, ...manifest.links]
 
@@ -113,7 +131,7 @@ export class Destination {
       inspector,
       like: like === undefined ? undefined : new FolderInspector(store, like, series),
       attributes: new AttributeWriter(store, folder, series),
-      failures: new Failures(retryWhileFull),
+      failures: new Failures((act) => options.retryWhileFull(() => this.#makingRoom(act))),
       overwrite,
     }
 
@@ -163,6 +181,18 @@ export class Destination {
     await this.#tempFiles.check(needed, (bytes) => this.#handleFound(bytes))
   }
 
+  /** Whether the folder has each entry of the version. Call it after check(). */
+  get isInPlace(): boolean {
+    return this.#wanted.every(({ name }) => this.#here.get(name)?.verdict === 'same')
+  }
+
+  /** Whether the disk has each piece, so that end() needs no peer. Call it after check(). */
+  get isDownloaded(): boolean {
+    const isHere = ({ name }: FileEntry, index: number): boolean =>
+      !this.#isNeeded(name) || this.#tempFiles.isComplete(index)
+    return this.#options.manifest.files.every(isHere)
+  }
+
   /**
    * Saves the write record, creates the folders, and reuses existing content.
    * @returns the pieces that need not be fetched.
@@ -171,6 +201,10 @@ export class Destination {
     const { retryWhileFull, signal, manifest } = this.#options
     const { inspector, like, attributes, failures } = this.#context
     const settled = new Set(this.#wanted.filter((wanted) => inspector.record.isSettled(wanted)))
+    const needed = (): EntryState[] =>
+      this.#writable('file').filter(({ name }) => this.#isNeeded(name))
+    if (this.#options.replacing && needed().length > 0)
+      this.#recorded = inspector.record.filesByContent()
 
     await retryWhileFull(() => this.#refuseCaseCollisions())
     await retryWhileFull(() => this.#folders.plan(this.#writable('folder')))
@@ -196,13 +230,15 @@ export class Destination {
     inspector.record.begin(this.#options)
     await retryWhileFull(() => inspector.record.save())
 
-    this.#placer.begin(this.#writable('file').filter(({ name }) => this.#isNeeded(name)))
+    this.#placer.begin(needed())
     await this.#folders.open(signal)
     await retryWhileFull(() => this.#tempFiles.begin(attributes))
+    await this.#planReplacing(needed())
     await forEachAtOnce(manifest.files.keys(), (index) => {
       const file = this.#fileAt(index)
       return failures.attempt(file.wanted.name, () => this.#prepare(file, settled.has(file.wanted)))
     })
+    this.#recorded.clear()
 
     const needless = PieceSet.from(this.held.bits, this.pieces.count)
     for (const [index, { name }] of manifest.files.entries()) {
@@ -234,6 +270,8 @@ export class Destination {
     const { folder, manifest, retryWhileFull, signal } = this.#options
     const { inspector, failures } = this.#context
     await this.#placer.settled()
+    if (failures.isEmpty) await this.#announceReplacing()
+    await this.#placer.release()
     const folders = manifest.folders.filter(({ name }) => !failures.has(name))
     for (const { name, reason } of leavingLinks({ ...manifest, folders }))
       failures.add(name, reason)
@@ -251,6 +289,7 @@ export class Destination {
       if (failures.isEmpty || wanted.kind !== 'folder') inspector.record.settle(wanted)
     }
     for (const name of gone) inspector.record.forget(name)
+    if (failures.isEmpty) inspector.record.end()
     await retryWhileFull(() => inspector.record.save())
     failures.check(folder, this.#offered)
   }
@@ -366,6 +405,49 @@ export class Destination {
     for (const { name, reason } of collisions) this.#context.failures.add(name, reason)
   }
 
+  /** Holds back the files that replace others, unless the fetch might then never end. */
+  async #planReplacing(needed: readonly EntryState[]): Promise<void> {
+    const { folder, replacing } = this.#options
+    if (replacing === undefined || !needed.some(({ name }) => this.#here.has(name))) return
+
+    let missingBytes = needed.reduce((sum, { bytes = 0 }) => sum + bytes, 0)
+    for (let piece = 0; piece < this.pieces.count; piece++) {
+      if (this.held.has(piece)) missingBytes -= this.pieces.bytesOf(piece)
+    }
+    const space = await this.#context.store.disk.spaceOf?.(folder).catch(() => undefined)
+    const lacksRoom = space && space.freeBytes - missingBytes < reserveOf(space.totalBytes)
+
+    // A single file is replaced last anyway.
+    if (needed.length === 1 || missingBytes === 0) this.#placer.holdBack()
+    else if (lacksRoom) replacing.warn(NO_ROOM)
+    else if (replacing.interruptionCount >= INTERRUPTIONS_MAX)
+      replacing.warn('new versions come faster than they can be fetched')
+    else this.#placer.holdBack()
+  }
+
+  /** If `act` finds the disk full, the files that are held back free the room of the old ones. */
+  async #makingRoom(act: () => Promise<unknown>): Promise<void> {
+    try {
+      await act()
+    } catch (error) {
+      if (isFull(error) && this.#placer.isHoldingBack) {
+        this.#options.replacing?.warn(NO_ROOM)
+        await this.#placer.release()
+      }
+      throw error
+    }
+  }
+
+  /** After a power failure, the names of the temporary files have to be there too. */
+  async #announceReplacing(): Promise<void> {
+    const { manifest, replacing, retryWhileFull } = this.#options
+    const { store, inspector } = this.#context
+    if (replacing?.before === undefined) return
+    const folders = manifest.folders.map(({ name }) => inspector.pathOf(name))
+    await store.syncAll([...folders, inspector.pathOf('.')])
+    await retryWhileFull(replacing.before)
+  }
+
   /** Reuses as much of a file as is already on this disk. */
   async #prepare(file: WantedFile, isSettled: boolean): Promise<void> {
     const { inspector, like } = this.#context
@@ -384,6 +466,12 @@ export class Destination {
       await this.#tempFiles.reuse(index, inspector.pathOf(name), onFound)
     if (earlier.entry?.kind === 'file') {
       await this.#tempFiles.reuse(index, like?.pathOf(name) ?? '', onFound)
+    }
+    // The publisher may have renamed or copied the file. reuse() checks the hash of each piece.
+    for (const other of this.#recorded.get(wanted.content ?? '') ?? []) {
+      if (this.#tempFiles.isComplete(index)) break
+      if (other !== name && (await inspector.stat(other).catch(() => undefined))?.kind === 'file')
+        await this.#tempFiles.reuse(index, inspector.pathOf(other), onFound)
     }
     if (this.#tempFiles.isComplete(index)) await this.#placer.add(file)
   }

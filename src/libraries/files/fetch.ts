@@ -123,7 +123,7 @@ export class Fetch implements Holding {
     // every piece.
     let holders = 0
     const countHolders = () => {
-      holders = this.#hub.holders(this.key, this.id).length
+      holders = this.#hub.senders(this.key, this.id).length
     }
     this.#report = () => {
       announceTimer.within(ANNOUNCE_MS)

@@ -19,6 +19,7 @@ import {
   offerKey,
   PART_BYTES,
   readOffer,
+  readRestoredOffer,
   writeOffer,
 } from '../../../protocol/files/files.ts'
 import { decodeBundle } from '../../../protocol/files/message-bundles.ts'
@@ -85,6 +86,8 @@ export class FilesHub {
    * would have.
    */
   readonly records = new RecentMap<string, string>(RECORDS_MAX)
+  /** How many fetches of each offer in a row a newer version has ended. */
+  readonly interruptions = new RecentMap<string, number>(RECORDS_MAX)
   readonly #scope: Scope
   readonly #channel: Channel
   readonly #outbox: FileOutbox
@@ -94,6 +97,8 @@ export class FilesHub {
   /** The ancestry and the stage that were last announced for each holding. */
   readonly #announcedFacts = new WeakMap<Holding, string>()
   readonly #holders = new Map<string, Map<Uuid, HolderRecord>>()
+  /** The restored offers of peers. Only kept folders and publishers look at them. */
+  readonly #restored = new Map<string, Map<Uuid, HolderRecord>>()
   /** The offers that are refused, because their signer lacks a right or is unknown. */
   readonly #refused = new Map<string, Map<Uuid, HolderRecord>>()
   /** Predicates for whether this node installs an offer as an update. */
@@ -119,8 +124,12 @@ export class FilesHub {
     this.#check()
 
     this.#metrics = new FileMetrics(lyre, () => this.#holdings.values())
-    this.#uploads = new Uploads(lyre, this.#outbox, this.#metrics, (uuid, id) =>
-      this.#find(uuid, id),
+    this.#uploads = new Uploads(
+      lyre,
+      this.#outbox,
+      this.#metrics,
+      (uuid, id) => this.#find(uuid, id),
+      ({ key, value: { id } }) => this.senders(key, id).map(({ value }) => value),
     )
 
     scope.on(this.#channel, 'enter', ({ peer }) => this.#updateTransfers(peer.uuid))
@@ -273,10 +282,10 @@ export class FilesHub {
     return this.#holdings.get(holding.key) === holding
   }
 
-  /** This node's own offer under a key. */
+  /** This node's own offer under a key, unless that is restored. */
   own(key: string): OfferValue | undefined {
     const holding = this.#holdings.get(key)
-    return holding && this.#offerOf(holding)
+    return holding && !holding.value.isRestored ? this.#offerOf(holding) : undefined
   }
 
   /** Whether this node is the publisher under a key, even if its offer is currently refused. */
@@ -299,6 +308,13 @@ export class FilesHub {
   versions(key: string): OfferValue[] {
     const announced = [...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value)
     return this.catalog.versionsIn(key, announced)
+  }
+
+  /** Like versions(), for the restored offers that peers have completely. */
+  restoredVersions(key: string): OfferValue[] {
+    return [...(this.#restored.get(key)?.values() ?? [])]
+      .filter(({ value }) => value.held === value.pieces)
+      .map(({ value }) => this.catalog.complete(key, value))
   }
 
   /** Like versions(), but without the releases that this node may not take now. */
@@ -326,6 +342,12 @@ export class FilesHub {
     return all.filter(({ value }) => value.id === id)
   }
 
+  /** Like holders(), with the peers that have restored the version. All of them send its pieces. */
+  senders(key: string, id: OfferId): HolderRecord[] {
+    const restored = [...(this.#restored.get(key)?.values() ?? [])]
+    return [...this.holders(key, id), ...restored.filter(({ value }) => value.id === id)]
+  }
+
   /** The download progress of each peer that has all or part of a version. */
   progressOf(key: string, id: OfferId): Holder[] {
     return this.holders(key, id).map(({ peer, value: { held, pieces, full } }) => {
@@ -341,6 +363,11 @@ export class FilesHub {
   /** The keys of all offers of peers. */
   keys(): string[] {
     return [...this.#holders.keys()]
+  }
+
+  /** The keys of the restored offers of peers. */
+  restoredKeys(): string[] {
+    return [...this.#restored.keys()]
   }
 
   /**
@@ -414,7 +441,7 @@ export class FilesHub {
 
     this.#transfers.set(transfer, { key, version })
     this.#checkVersion(transfer)
-    for (const { peer } of this.holders(key, version.id)) this.#updateHolder(transfer, peer.uuid)
+    for (const { peer } of this.senders(key, version.id)) this.#updateHolder(transfer, peer.uuid)
 
     try {
       await progress.watch(transfer.done)
@@ -424,6 +451,12 @@ export class FilesHub {
       this.#transfers.delete(transfer)
       unlisten()
     }
+  }
+
+  /** Warns that a folder may have files of two versions for a while. */
+  warnOfMixedFolder(name: string, reason: string): void {
+    const text = `the files of ${name} are replaced one by one, so the folder mixes two versions until the fetch ends: ${reason}`
+    this.#scope.emitWarning('folder-mixed', text, { topic: name })
   }
 
   /** Tells the publisher of a version why this node failed to fetch it. */
@@ -467,13 +500,16 @@ export class FilesHub {
   #record(peer: Peer, key: string, announced: unknown): void {
     const group = groupOfOffer(key) ?? ''
     if (pairOf(group) !== undefined && !isMember(peer, group)) return
-    const read = readOffer(announced)
+    const read = readOffer(announced) ?? readRestoredOffer(announced)
     const value = read && this.signatures.verify(peer, key, read)
     const isAccepted = value !== undefined && this.#isAccepted(key, value)
     if (isAccepted) this.catalog.learn(key, value)
     if (isAccepted && value.signed) this.signatures.forgetUnsigned(value.name)
-    putRecord(this.#holders, key, peer, isAccepted ? value : undefined)
-    putRecord(this.#refused, key, peer, isAccepted ? undefined : value)
+
+    const isRestored = value?.isRestored === true
+    putRecord(this.#holders, key, peer, isAccepted && !isRestored ? value : undefined)
+    putRecord(this.#restored, key, peer, isAccepted && isRestored ? value : undefined)
+    putRecord(this.#refused, key, peer, isAccepted || isRestored ? undefined : value)
   }
 
   #isAccepted(key: string, value: OfferValue): boolean {
@@ -544,7 +580,8 @@ export class FilesHub {
    */
   #updateHolder(transfer: Transfer, uuid: Uuid): void {
     const wanted = this.#transfers.get(transfer)
-    const value = wanted && this.#holders.get(wanted.key)?.get(uuid)?.value
+    const { key = '' } = wanted ?? {}
+    const { value } = this.#holders.get(key)?.get(uuid) ?? this.#restored.get(key)?.get(uuid) ?? {}
     const isHere = this.#channel.peers().some((peer) => peer.uuid === uuid)
     const hasIt = isHere && value?.id === transfer.id
     transfer.handleHolder(uuid, hasIt ? value.held : undefined)

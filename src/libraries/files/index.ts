@@ -12,6 +12,7 @@ import { systemPlatform } from '../../host/system/platform.ts'
 import type { Closable } from '../kit.ts'
 import {
   checkNode,
+  closable,
   copyOptions,
   type FindOptions,
   type Found,
@@ -47,6 +48,12 @@ import type { UpdateOptions } from '../updates/machine/options.ts'
 import { Updates } from '../updates/machine/updates.ts'
 import { createStore, type FileStore } from './file-store.ts'
 import { filesOf } from './hub.ts'
+import { FolderKeeper } from './kept/folder-keeper.ts'
+import {
+  checkKeepFolderOptions,
+  KEEP_FOLDER_OPTIONS,
+  type KeepFolderOptions,
+} from './kept/options.ts'
 import type { Offer } from './offer.ts'
 import { knownOffers, PRIVATE, watchOffers } from './offer-watcher.ts'
 import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
@@ -84,6 +91,7 @@ export { Updates } from '../updates/machine/updates.ts'
 export { IncompleteFetchError, OfferEndedError } from './errors.ts'
 export type { FetchProgress } from './fetch.ts'
 export type { FleetFailure, FleetMember } from './fleet-view.ts'
+export type { FolderVersion, KeepFolderOptions } from './kept/options.ts'
 export { type FetchedFile, type FetchOptions, Offer, type ReadFileOptions } from './offer.ts'
 export type { Holder } from './served-version.ts'
 export { type PublishOptions, Share } from './share.ts'
@@ -115,6 +123,22 @@ export async function publish(
   })
   await share.open()
   return share
+}
+
+/**
+ * Keeps a folder like an offer: fetches each new version, and offers the last one again after a
+ * restart, so that machines which were off get it. This node joins the group. If a fetch fails, the
+ * node emits a `warning`, and tries again later.
+ * @returns `close` ends this.
+ * @throws UsageError if an option is wrong.
+ */
+export function keepFolder(lyre: Lyre, group: string, options: KeepFolderOptions): Closable {
+  checkNode(lyre, 'keepFolder()')
+  refuseUnknownOptions('keepFolder()', options, KEEP_FOLDER_OPTIONS)
+  const copy = copyOptions(options ?? {}, KEEP_FOLDER_OPTIONS)
+  checkKeepFolderOptions(copy)
+  const keeper = new FolderKeeper(storeOf(lyre), lyre, group, copy)
+  return closable(() => keeper.close())
 }
 
 /**

@@ -64,10 +64,10 @@ export function watchOffers(
   let stopCount = 0
   /**
    * Identifies a version. Each deploy of the same files counts as a new one, and with an enforced
-   * device list, so does each signer.
+   * device list, so does each signer. So does the return of a version that was only restored.
    */
-  const nameOf = ({ id, release, signed }: OfferValue): string =>
-    id + (release?.mark ?? '') + (hub.signatures.isEnforced ? signed?.signer : '')
+  const nameOf = ({ id, release, signed, isRestored }: OfferValue): string =>
+    [id, release?.mark, hub.signatures.isEnforced && signed?.signer, isRestored].join()
 
   const showRefusal = (key: string): void => {
     const refused = hub.refused(key).map(({ value }) => value)
@@ -143,7 +143,8 @@ export function watchOffers(
   // Deferred, so that offers() or start() returns before the handler is called.
   const checkAllOffers = () =>
     scope.defer(() => {
-      for (const key of new Set([...hub.keys(), ...hub.refusedKeys()])) checkOffer(key)
+      const keys = [...hub.keys(), ...hub.restoredKeys(), ...hub.refusedKeys()]
+      for (const key of new Set(keys)) checkOffer(key)
     })
   scope.on(lyre, 'stop', () => stopCount++)
   scope.on(lyre, 'start', checkAllOffers)

@@ -33,10 +33,11 @@ import {
 } from '../kit.ts'
 import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
+import type { Replacing } from './fetch-destination.ts'
 import { explain, problemOf } from './fetch-error-messages.ts'
 import { FileReader } from './file-reader.ts'
 import type { FileStore } from './file-store.ts'
-import { fleetOf } from './fleet-status-publisher.ts'
+import { fleetOf, type OwnStatuses } from './fleet-status-publisher.ts'
 import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { FilesHub } from './hub.ts'
 import type { WriteRecord } from './receiving/write-record.ts'
@@ -113,6 +114,12 @@ export interface VersionOptions extends FetchOptions {
   readonly omitsDates?: boolean | undefined
 }
 
+/** Where and how a kept folder fetches a version. */
+export interface KeptOptions extends FetchOptions {
+  /** Called when all pieces are on the disk, before any file is replaced or deleted. */
+  readonly beforeReplacing?: (() => Promise<void>) | undefined
+}
+
 /** The internal interface of an offer, for the other modules of `lyre/files`. */
 export interface OfferInternals {
   readonly key: string
@@ -126,6 +133,8 @@ export interface OfferInternals {
   setManifest(encoded: Uint8Array): void
   /** Like fetch() of the offer, but does not report the status `done` to the publisher. */
   fetch(options: VersionOptions): Promise<FetchedFile[]>
+  /** Like fetch() of the offer, with a hook. */
+  fetchInPlace(options: KeptOptions): Promise<FetchedFile[]>
 }
 
 const internals = new WeakMap<Offer, OfferInternals>()
@@ -188,6 +197,7 @@ export class Offer {
         (await this.#untilAborted(signal, (ending) => this.#load(ending))).encoded,
       setManifest: (encoded) => void this.#setManifest(encoded),
       fetch: (options) => this.#fetchExclusively(options),
+      fetchInPlace: (options) => this.#fetchInPlace(options),
     }
     internals.set(this, own)
   }
@@ -200,7 +210,7 @@ export class Offer {
 
   /** The peers that currently have all or part of this version. */
   get peers(): Peer[] {
-    const holders = this.#hub.holders(this.#key, this.id)
+    const holders = this.#hub.senders(this.#key, this.id)
     return holders.flatMap(({ peer, value: { held, pieces } }) =>
       held > 0 || pieces === 0 ? [peer] : [],
     )
@@ -300,12 +310,24 @@ export class Offer {
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
     refuseUnknownOptions('fetch()', options, FETCH_OPTIONS)
     checkBytesMax(options.bytesMax)
+    return await this.#fetchInPlace(copyOptions(options, FETCH_OPTIONS))
+  }
+
+  async #fetchInPlace(options: KeptOptions): Promise<FetchedFile[]> {
+    const { interruptions } = this.#hub
     if (this.#hub.holding(this.#key, this.id)?.value.source) {
       throw new UsageError(`this node publishes ${this.name} itself, so it cannot fetch it`)
     }
-    const fetched = await this.#fetchExclusively(copyOptions(options, FETCH_OPTIONS), options.to)
-    fleetOf(this.#hub.lyre).announce(this.#key, { state: 'done', id: this.id })
+
+    const fetched = await this.#fetchExclusively(options, options.to)
+    interruptions.delete(this.#key)
+    this.#statuses?.announce(this.#key, { state: 'done', id: this.id })
     return fetched
+  }
+
+  /** Undefined for a restored version, because no publisher follows that. */
+  get #statuses(): OwnStatuses | undefined {
+    return this.#version.isRestored ? undefined : fleetOf(this.#hub.lyre)
   }
 
   #readerOf(): FileReader {
@@ -325,12 +347,15 @@ export class Offer {
   }
 
   /** @param statusFolder the folder that identifies this node in its fleet status. */
-  async #fetchExclusively(options: VersionOptions, statusFolder?: string): Promise<FetchedFile[]> {
+  async #fetchExclusively(
+    options: VersionOptions & KeptOptions,
+    statusFolder?: string,
+  ): Promise<FetchedFile[]> {
     return await this.#untilAborted(options.signal, async (signal) => {
       try {
         return await this.#hub.runExclusively(this.#key, () => {
           const to = statusFolder && this.#disk.disk.path.resolve(statusFolder)
-          fleetOf(this.#hub.lyre).announce(this.#key, { state: 'fetching', id: this.id, to })
+          this.#statuses?.announce(this.#key, { state: 'fetching', id: this.id, to })
           return this.#fetch({ ...options, signal }, statusFolder !== undefined)
         })
       } catch (error) {
@@ -338,7 +363,7 @@ export class Offer {
         const explained = explain(error, { name: this.name, to: options.to })
         const reason = explained instanceof Error ? explained.message : String(explained)
         const entries = error instanceof IncompleteFetchError ? error.entries : []
-        fleetOf(this.#hub.lyre).announce(this.#key, {
+        this.#statuses?.announce(this.#key, {
           state: 'failed',
           id: this.id,
           reason,
@@ -365,7 +390,7 @@ export class Offer {
    *   new folder.
    */
   async #fetch(
-    options: VersionOptions & { readonly signal: AbortSignal },
+    options: VersionOptions & KeptOptions & { readonly signal: AbortSignal },
     isInPlace: boolean,
   ): Promise<FetchedFile[]> {
     const { to: folder, signal, onProgress, bytesMax = BYTES_MAX } = options
@@ -395,6 +420,7 @@ export class Offer {
       manifest: decoded,
       overwrite: isOn(options.overwrite),
       delete: options.delete === true,
+      replacing: isInPlace ? this.#replacingOf(options) : undefined,
       ...(isOn(options.memory) && {
         memory: this.#hub.records,
         // Name temporary files by publisher and title, because a publisher without a stable id (a
@@ -423,6 +449,11 @@ export class Offer {
       if (isInPlace) fleetOf(this.#hub.lyre).handleWriting(this.#key)
       this.#fetched = fetch
       await fetch.run(signal, onProgress)
+    } catch (error) {
+      const { interruptions } = this.#hub
+      if (error instanceof OfferEndedError)
+        interruptions.set(this.#key, 1 + (interruptions.get(this.#key) ?? 0))
+      throw error
     } finally {
       release()
     }
@@ -431,18 +462,29 @@ export class Offer {
     return decoded.files.map(({ bytes }, index) => ({ path: paths[index] ?? '', bytes }))
   }
 
+  #replacingOf({ beforeReplacing }: KeptOptions): Replacing {
+    return {
+      interruptionCount: this.#hub.interruptions.get(this.#key) ?? 0,
+      before: beforeReplacing,
+      warn: (reason) => this.#hub.warnOfMixedFolder(this.name, reason),
+    }
+  }
+
   /**
    * Prevents an accidental downgrade: a peer that was switched off may come back with an old
    * version.
    */
-  #checkOrder({ to, overwrite }: FetchOptions, { latest, proofs }: WriteRecord): void {
+  #checkOrder({ to, overwrite }: FetchOptions, record: WriteRecord): void {
     const { signatures } = this.#hub
     const { isEnforced } = signatures
-    const { at, plain } = this.#hub.catalog.complete(this.#key, this.#version)
+    const { at, plain, isRestored } = this.#hub.catalog.complete(this.#key, this.#version)
+    // A version that was only begun may never be offered again, so it holds back no restored one.
+    const latest = isRestored && !isEnforced ? record.complete : record.latest
     if (latest === undefined || latest.id === (plain?.id ?? this.id)) return
     const right = this.#hub.rightFor(this.#key, this.#version)
-    const floor = signatures.floorOf(this.name, right, proofs)
-    if (isEnforced ? at > (floor?.at ?? -1) : at >= latest.at || isOn(overwrite)) return
+    const mayGoBack = isOn(overwrite) && !isRestored
+    const floor = signatures.floorOf(this.name, right, record.proofs)
+    if (isEnforced ? at > (floor?.at ?? -1) : at >= latest.at || mayGoBack) return
     if (this.#hub.hasPublisher(this.#key, this.id)) return
     if (isNewer(this.#hub.newest(this.#key) ?? this.#version, this.#version)) {
       throw new OfferEndedError(`there is a newer version of ${this.name}`)

@@ -1,7 +1,7 @@
 // Sends pieces to the peers that request them, a piece at a time for each peer.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { MANIFEST_PIECE, type OfferId, PART_BYTES } from '../../../protocol/files/files.ts'
+import { MANIFEST_PIECE, type OfferId, type OfferValue } from '../../../protocol/files/files.ts'
 import { BUNDLED_BYTES_MAX } from '../../../protocol/files/message-bundles.ts'
 import { SendWindow } from '../../../protocol/files/send-window.ts'
 import type { Lyre } from '../kit.ts'
@@ -46,16 +46,22 @@ export class Uploads {
   readonly #outbox: FileOutbox
   readonly #metrics: FileMetrics
   readonly #find: (uuid: Uuid, id: OfferId) => Holding | undefined
+  readonly #sendersOf: (holding: Holding) => readonly OfferValue[]
   readonly #traffic = new Map<Uuid, Traffic>()
   readonly #requests = new Map<Uuid, Map<string, OpenRequest>>()
 
-  /** @param find returns the holding with this id, if the peer may fetch it. */
+  /**
+   * @param find returns the holding with this id, if the peer may fetch it.
+   * @param sendersOf returns what the peers that offer its version have of it.
+   */
   constructor(
     lyre: Lyre,
     outbox: FileOutbox,
     metrics: FileMetrics,
     find: (uuid: Uuid, id: OfferId) => Holding | undefined,
+    sendersOf: (holding: Holding) => readonly OfferValue[],
   ) {
+    this.#sendersOf = sendersOf
     this.#lyre = lyre
     this.#outbox = outbox
     this.#metrics = metrics
@@ -137,14 +143,18 @@ export class Uploads {
     const { queues } = this.#outbox
     const size = content.length
     const isBundled = size <= BUNDLED_BYTES_MAX
+    const pairCount = this.#countPairs(uuid, id)
 
-    for (let offset = 0; offset < content.length; offset += PART_BYTES) {
+    for (let offset = 0; offset < size; ) {
       if (queues.mustWait(uuid)) await queues.turn(uuid)
       // Do not create state for a peer that has exited, because nothing would remove it.
       if (!isWanted()) return
 
       const traffic = this.#trafficWith(uuid)
-      const part = content.subarray(offset, offset + PART_BYTES)
+      traffic.sendWindow.setPairCount(pairCount)
+      const part = isBundled
+        ? content
+        : content.subarray(offset, offset + traffic.sendWindow.partBytes)
       while (isWanted() && !traffic.sendWindow.hasCapacityFor(part.length)) {
         await new Promise<void>((resolve) => {
           traffic.wake = resolve
@@ -160,7 +170,20 @@ export class Uploads {
       const message = { type: 'part', id, piece, offset, size, content: part } as const
       if (isBundled) this.#outbox.bundle(uuid, message)
       else this.#outbox.send(uuid, message)
+      offset += part.length
     }
+  }
+
+  /**
+   * An estimate, for which each holder serves as many fetchers as this node does. A single fetcher
+   * counts as one pair, because it limits its own requests.
+   */
+  #countPairs(uuid: Uuid, id: OfferId): number {
+    const holding = this.#find(uuid, id)
+    const peers = holding === undefined ? [] : this.#sendersOf(holding)
+    const fetcherCount = peers.filter(({ held, pieces }) => held < pieces).length
+    if (Math.max(fetcherCount, this.#requests.size) <= 1) return 1
+    return this.#requests.size * (1 + peers.filter(({ held }) => held > 0).length)
   }
 
   #trafficWith(uuid: Uuid): Traffic {

@@ -19,7 +19,7 @@ import type { FilesHub } from './hub.ts'
  */
 export function rivalsOf(hub: FilesHub, key: string, isRelease: boolean): OfferValue[] {
   const { signatures, machines, lyre } = hub
-  const versions = hub.versions(key)
+  const versions = [...hub.versions(key), ...hub.restoredVersions(key)]
   if (!signatures.isEnforced) return versions
   const isFollowed = machines.following(key).length > 0
   return versions.filter((one) => {

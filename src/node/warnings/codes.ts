@@ -404,6 +404,17 @@ interface Codes {
   /** No piece of a fetch or an update has arrived for 30 s. */
   'fetch-stuck': Code<'status', 'problem'>
   /**
+   * A kept folder has known of a newer version for 10 minutes, without any progress.
+   * @see docs/reference/files.md#kept-folders
+   */
+  'folder-behind': Code<'status', 'problem'>
+  /**
+   * A fetch replaces files one by one, because the disk lacks room for two versions, or new
+   * versions keep interrupting it.
+   * @see docs/reference/files.md#versions
+   */
+  'folder-mixed': Code<'event', 'warning'>
+  /**
    * This node or a peer has had trouble with files in the last 50 s.
    * @see docs/guide/files.md
    */

@@ -17,7 +17,10 @@ import {
   offerKey,
   PIECE_BYTES,
   readOffer,
+  readRestoredOffer,
+  writeOffer,
 } from '../../../protocol/files/files.ts'
+import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
 
 const utf8 = (text: string) => new TextEncoder().encode(text)
@@ -220,4 +223,16 @@ t.test('a manifest with more than was offered is refused (files.md 2.7)', async 
   t.doesNotThrow(() => checkSizes(manifest, { files: 1, bytes: 2 }))
   t.throws(() => checkSizes(manifest, { files: 1, bytes: 1 }), { rule: 'files.md 2.7' })
   t.throws(() => checkSizes(manifest, { files: 0, bytes: 2 }), { rule: 'files.md 2.7' })
+})
+
+t.test('only a reader of restored offers sees one (files.md 7.1)', async (t) => {
+  const sizes = { id: 'a'.repeat(64), files: 1, bytes: 0, pieces: 0, held: 0 }
+  const live = { ...sizes, at: 1, source: false, full: false, name: 'films', from: 'laptop' }
+  const restored = { ...live, isRestored: true }
+  const written = writeOffer(restored, new PieceSet(0))
+  t.same([readOffer(written), readRestoredOffer(written)], [undefined, restored])
+  t.equal(readRestoredOffer(live), undefined)
+
+  const release = { mark: '0'.repeat(16), data: [], probationMs: 0, stage: 'staged' }
+  t.equal(readRestoredOffer(writeOffer({ ...restored, release }, new PieceSet(0))), undefined)
 })

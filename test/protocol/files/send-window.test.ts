@@ -34,6 +34,38 @@ function send(
   return { delayMs, use: (count * PART) / bytesPerMs / 10_000 }
 }
 
+/** Lets pairs send through one link. Returns as send() does, with the mean delay. */
+function sendInCrowd(pairCount, bytesPerMs) {
+  const windows = Array.from({ length: pairCount }, () => new SendWindow())
+  const arrivals = []
+  const delays = []
+  let freeAt = 0
+  let sentBytes = 0
+  for (let now = 0; now < 20_000; now++) {
+    while (arrivals[0]?.at <= now) arrivals.shift().window.handleTaken(now)
+    for (const window of windows) {
+      window.setPairCount(pairCount)
+      while (window.hasCapacityFor(window.partBytes)) {
+        const { partBytes } = window
+        window.handleSent(partBytes, now)
+        freeAt = Math.max(freeAt, now) + partBytes / bytesPerMs
+        arrivals.push({ at: freeAt + 2, window })
+        if (now > 10_000) sentBytes += partBytes
+      }
+    }
+    if (now > 10_000) delays.push(freeAt - now)
+  }
+  const delayMs = delays.reduce((sum, ms) => sum + ms) / delays.length
+  return { delayMs, use: sentBytes / bytesPerMs / 10_000 }
+}
+
+t.test('a crowd uses its shared link, and delays others little (files.md 5.2)', async (t) => {
+  for (const bytesPerMs of [1_250, 100_000]) {
+    const { delayMs, use } = sendInCrowd(36, bytesPerMs)
+    t.ok(delayMs < 200 && use > 0.95, `${bytesPerMs} bytes/ms: ${delayMs} ms, ${use}`)
+  }
+})
+
 t.test('parts use the whole link, and delay others little (files.md 5.1)', async (t) => {
   for (const bytesPerMs of [1_000, 10_000, 100_000]) {
     const { delayMs, use } = send(bytesPerMs)

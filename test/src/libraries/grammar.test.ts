@@ -53,6 +53,7 @@ const OPENS = {
   watchLeader: ['pump', nothing],
   watchServers: [nothing],
   watchDescriptions: [nothing],
+  keepFolder: ['G', { name: 'films', to: '/media' }],
   offers: ['G', nothing],
   privateOffers: [nothing],
   publish: ['G', ['/photos']],

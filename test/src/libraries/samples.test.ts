@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { saveFeed } from '../../../src/libraries/feeds/index.ts'
-import { offers, publish } from '../../../src/libraries/files/index.ts'
+import { keepFolder, offers, publish } from '../../../src/libraries/files/index.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { Farm } from './feeds/farm.ts'
 import { Building } from './maps/building.ts'
@@ -182,4 +182,14 @@ t.test('a later version replaces a fetched file without overwrite', async (t) =>
   const offer = await simulation.runUntil(new Promise((found) => offers(bob, 'G', found)))
   await simulation.runUntil(offer.fetch({ to: '/in' }))
   t.equal(simulation.disk(bob).readFile('/in/app/main', 'utf8'), 'two')
+})
+
+t.test('a kept folder offers its version again', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const nodes = [simulation.createLyre(), simulation.createLyre()]
+  copy('kept', simulation.disk(nodes[0]), '/in')
+  for (const node of nodes) keepFolder(node, 'G', { name: 'films', to: '/in' })
+  await Promise.all(nodes.map((node) => node.start()))
+  await simulation.run(10_000)
+  t.equal(simulation.disk(nodes[1]).readFile('/in/films/playlist', 'utf8'), 'winter')
 })

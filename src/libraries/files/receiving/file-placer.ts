@@ -1,5 +1,6 @@
 // Renames temporary files to their final paths, but only after content, mode and date are fsynced.
 // Files that become complete during an fsync, or soon after it, are batched into the next one.
+// Files that replace others can be held back, so that a folder keeps its version until the end.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import {
@@ -64,6 +65,8 @@ export class FilePlacer {
   readonly #context: FetchContext
   readonly #tempFiles: TempFiles
   #waiting: WantedFile[] = []
+  /** Fsynced files that would replace others. Undefined unless such files are held back. */
+  #heldBack: WantedFile[] | undefined
   #work: Promise<void> = Promise.resolve()
   readonly #schedule: Schedule
   /** Ends the pause after an fsync. */
@@ -86,6 +89,22 @@ export class FilePlacer {
     const { store, inspector } = this.#context
     if (missing.filter(isSmall).length < BULK_FILES_MIN) return
     this.#writer = bulkWritersOf.get(store.disk)?.(inspector.pathOf('.'))
+  }
+
+  /** From now on, a file whose path is taken waits for release(). */
+  holdBack(): void {
+    this.#heldBack = []
+  }
+
+  get isHoldingBack(): boolean {
+    return this.#heldBack !== undefined
+  }
+
+  /** Renames the files that were held back, and holds back no more. */
+  async release(): Promise<void> {
+    const files = this.#heldBack ?? []
+    this.#heldBack = undefined
+    await this.#renameAll(files)
   }
 
   /**
@@ -152,7 +171,7 @@ export class FilePlacer {
         await attributes.set(tempPath, { ...desired, mode })
         await opened.sync()
       })
-      return this.#rename(file)
+      return this.#takeIfHeldBack(file) ? undefined : this.#rename(file)
     }
     this.#renameLater(file)
   }
@@ -262,7 +281,15 @@ export class FilePlacer {
     // Wait for the background fsync, because it may be the only one that reports a write error for
     // these files.
     await this.#earlySync
-    if (!(await this.#sync(files))) return
+    if (await this.#sync(files))
+      await this.#renameAll(files.filter((file) => !this.#takeIfHeldBack(file)))
+  }
+
+  #takeIfHeldBack(file: WantedFile): boolean {
+    return file.found.verdict !== 'free' && this.#heldBack?.push(file) !== undefined
+  }
+
+  async #renameAll(files: readonly WantedFile[]): Promise<void> {
     const folders = new Map<string, WantedFile[]>()
     for (const file of this.#writer ? await this.#renameInBulk(files) : files) {
       const folder = parentOf(file.wanted.name)

@@ -1,7 +1,8 @@
 // Tracks what fetches of one offer have written into a folder. The record is saved before the
 // entries, like a write-ahead log, so that after a crash ours never look like the user's. An entry
 // can thus have several possible states until a fetch confirms one. The file is JSON lines:
-// `{"version":1}` with the `latest` version of the offer, and then one line for each state.
+// `{"version":1}` with the `latest` version of the offer and the last `complete` one, and then one
+// line for each state.
 
 import type { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import { bytesToId, type FileEntry, type SeriesId } from '../../../../protocol/files/files.ts'
@@ -107,6 +108,7 @@ export class WriteRecord {
    */
   #isChanged = true
   #latest: VersionStamp | undefined
+  #complete: VersionStamp | undefined
   /** The name of the offer. */
   #name: string | undefined
   #proofs: readonly Proof[] = []
@@ -133,8 +135,9 @@ export class WriteRecord {
     if (Number(head?.version) > VERSION) {
       throw new UsageError(`a later version of Lyre has written ${this.#path}: update Lyre`)
     }
-    const { id, at } = Object(head?.latest)
-    if (typeof id === 'string' && typeof at === 'number') this.#latest = { id, at }
+    this.#latest = readStamp(head?.latest)
+    // A record of 0.13 does not say whether its latest version is complete.
+    this.#complete = head?.complete === undefined ? this.#latest : readStamp(head.complete)
     if (typeof head?.name === 'string') this.#name = head.name
     this.#proofs = readProofs(head?.proofs)
     for (const state of lines) if (isState(state)) this.expect(state)
@@ -165,6 +168,7 @@ export class WriteRecord {
       for (const one of other.names()) this.adopt(other, one)
       this.#proofs = other.#proofs.reduce(withProof, this.#proofs)
       if ((other.#latest?.at ?? -1) > (this.latest?.at ?? -1)) this.#latest = other.#latest
+      if ((other.#complete?.at ?? -1) > (this.#complete?.at ?? -1)) this.#complete = other.#complete
     }
   }
 
@@ -176,6 +180,27 @@ export class WriteRecord {
   /** The version that the last fetch has begun to write. */
   get latest(): VersionStamp | undefined {
     return this.#latest
+  }
+
+  /** The last version that a fetch has written completely. */
+  get complete(): VersionStamp | undefined {
+    return this.#complete
+  }
+
+  /** Records that the latest version is complete. All its entries must already be durable. */
+  end(): void {
+    this.#isChanged ||= this.#complete?.id !== this.#latest?.id
+    this.#complete = this.#latest
+  }
+
+  /** For each content hash, the names of the files that may have it. */
+  filesByContent(): Map<string, string[]> {
+    const files = new Map<string, string[]>()
+    for (const name of this.#states.keys()) {
+      for (const { content = '' } of this.statesOf(name, 'file'))
+        if (files.get(content)?.push(name) === undefined) files.set(content, [name])
+    }
+    return files
   }
 
   /** Records that a fetch is starting to write a version. */
@@ -294,7 +319,8 @@ export class WriteRecord {
   /** Yields the content of the file in chunks, to save memory. */
   *#texts(): Iterable<string> {
     const proofs = this.#proofs.length > 0 ? this.#proofs : undefined
-    const head = { version: VERSION, latest: this.#latest, name: this.#name, proofs }
+    const complete = this.#complete ?? null
+    const head = { version: VERSION, latest: this.#latest, complete, name: this.#name, proofs }
     let text = `${JSON.stringify(head)}\n`
     for (const name of this.#states.keys()) {
       for (const state of this.#allOf(name)) text += `${JSON.stringify(state)}\n`
@@ -306,7 +332,9 @@ export class WriteRecord {
   }
 }
 
-type Line = Partial<Record<'version' | 'latest' | 'name' | 'proofs', unknown>> | undefined
+type Line =
+  | Partial<Record<'version' | 'latest' | 'complete' | 'name' | 'proofs', unknown>>
+  | undefined
 
 function* parseLines(text: string): Generator<Line, undefined> {
   for (const [line] of text.matchAll(/[^\n]+/g)) yield parse(line)
@@ -318,6 +346,11 @@ function parse(line: string): Line {
   } catch {
     return undefined
   }
+}
+
+function readStamp(value: unknown): VersionStamp | undefined {
+  const { id, at } = Object(value)
+  return typeof id === 'string' && typeof at === 'number' ? { id, at } : undefined
 }
 
 function isState(value: unknown): value is EntryState {

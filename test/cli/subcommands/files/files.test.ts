@@ -29,7 +29,7 @@ t.test('what one command shares with a group, others fetch', async (t) => {
   watching.process.kill('SIGINT')
   t.equal(await watching.exited, 0)
   t.equal(readFileSync(join(folder, 'bob/photos/b'), 'utf8'), 'two')
-  t.match(readdirSync(join(folder, 'ada')).join(), /^\.lyre-\w+\.files,notes,photos$/)
+  t.match(readdirSync(join(folder, 'ada')).join(), /^(\.lyre-\w+\.(files|kept),){2}notes,photos$/)
   t.same([share.errors, watching.errors, once.errors], ['', '', ''])
 })
 
