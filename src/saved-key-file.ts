@@ -8,13 +8,20 @@ import { findDevicePath } from './node/devices/device-key.ts'
 import { borrowedKeyFiles } from './node/security/borrowed-keys.ts'
 import { readKeyFile } from './node/security/key-file.ts'
 
+/** Like userKeyFile(), but root finds its key also if sudo has kept the home folder of the user. */
+export function ownKeyFile(variables: Variables): string | undefined {
+  const file = userKeyFile(variables)
+  const { rootsFile = file } = sudoKeyFiles(variables) ?? {}
+  return rootsFile !== file && !hasKey(file) && hasKey(rootsFile) ? rootsFile : file
+}
+
 /**
- * Like userKeyFile(), but root without a key borrows that of the user who has run sudo.
+ * Like ownKeyFile(), but root without a key borrows that of the user who has run sudo.
  * @throws if a key file cannot be read.
  */
 export function savedKeyFile(variables: Variables = userVariables): string | undefined {
   const { SUDO_USER } = variables
-  const own = userKeyFile(variables)
+  const own = ownKeyFile(variables)
   if (!SUDO_USER || hasKey(own)) return own
   const other = userKeyFile({ HOME: homeOfSudoUser(variables) })
   if (other === undefined) return own
@@ -29,7 +36,7 @@ export function savedKeyFile(variables: Variables = userVariables): string | und
   return other
 }
 
-interface SudoKeyFiles {
+export interface SudoKeyFiles {
   /** The user who has run sudo. */
   readonly user: string
   readonly usersFile: string | undefined

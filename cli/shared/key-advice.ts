@@ -2,9 +2,9 @@
 // use that key in a program.
 
 import { resolve } from 'node:path'
-import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
+import { hideSecrets, looksLikeKey, UsageError } from '../../src/index.ts'
 import { readVariable } from '../../src/node/options/flag-options.ts'
-import { savedKeyFile, sudoKeyFiles } from '../../src/saved-key-file.ts'
+import { ownKeyFile, savedKeyFile, sudoKeyFiles } from '../../src/saved-key-file.ts'
 import type { KeySettings } from './key-flags.ts'
 import type { ProcessIo } from './process-io.ts'
 
@@ -13,7 +13,7 @@ import type { ProcessIo } from './process-io.ts'
  * @throws UsageError if neither --key nor the home folder provides a path.
  */
 export function keyFileOf({ key }: KeySettings, { variables }: ProcessIo): string {
-  const file = key ?? userKeyFile(variables)
+  const file = key ?? ownKeyFile(variables)
   if (file === undefined)
     throw new UsageError('this user has no home folder: choose a file with --key')
   if (!looksLikeKey(file)) return file
@@ -30,7 +30,7 @@ export function missingKeyError(
   { variables }: ProcessIo,
 ): UsageError {
   const { SUDO_USER } = variables
-  const used = file === userKeyFile(variables) ? savedKeyFile(variables) : file
+  const used = file === ownKeyFile(variables) ? savedKeyFile(variables) : file
   return new UsageError(
     used === file
       ? `there is no key in ${file}. ${advice}`
@@ -44,7 +44,7 @@ export function missingKeyError(
  */
 export function sealingCall(key: string, { variables }: ProcessIo): string {
   const named = readVariable(variables, 'LYRE_KEY_FILE')
-  const isSaved = looksLikeKey(key) || (key === userKeyFile(variables) && named === undefined)
+  const isSaved = looksLikeKey(key) || (key === ownKeyFile(variables) && named === undefined)
   const path = key.startsWith('~') ? key : resolve(key)
   const value = isSaved ? 'savedNetworkKey()' : JSON.stringify(hideSecrets(path))
   return `createLyre({ networkKey: ${value} })`
@@ -60,7 +60,7 @@ function whoFinds(key: string, { variables }: ProcessIo): string {
   const strictly = 'To make one fail without it, write'
   if (sudo?.rootsFile === key)
     return `Programs that run as root find this key when they start, and those of ${sudo.user} do not. ${strictly}`
-  return key === (readVariable(variables, 'LYRE_KEY_FILE') ?? userKeyFile(variables))
+  return key === (readVariable(variables, 'LYRE_KEY_FILE') ?? ownKeyFile(variables))
     ? `Your programs find this key when they start. ${strictly}`
     : 'Your own programs stay open until you give them the key'
 }

@@ -20,7 +20,6 @@ import {
   readNetworkKey,
   TimeoutError,
   UsageError,
-  userKeyFile,
 } from '../../src/index.ts'
 import {
   parseEndpoint,
@@ -29,7 +28,7 @@ import {
   TEXT_OPTIONS,
   type TextSettings,
 } from '../../src/node/options/flag-options.ts'
-import { sudoKeyFiles } from '../../src/saved-key-file.ts'
+import { ownKeyFile, sudoKeyFiles } from '../../src/saved-key-file.ts'
 import {
   formatDuration,
   parseDuration,
@@ -306,7 +305,7 @@ async function receive(
     )
   }
 
-  const isOwn = file === userKeyFile(io.variables)
+  const isOwn = file === ownKeyFile(io.variables)
   const whose = file === sudoKeyFiles(io.variables)?.rootsFile ? ' of root' : ''
   const shown = hideSecrets(file)
   const use = isOwn

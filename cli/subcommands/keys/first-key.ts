@@ -2,19 +2,20 @@
 
 import { existsSync } from 'node:fs'
 import { ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
-import { UsageError, userKeyFile } from '../../../src/index.ts'
-import { sudoKeyFiles } from '../../../src/saved-key-file.ts'
+import { findOwnerKey } from '../../../src/host/system/owner-key.ts'
+import { UsageError } from '../../../src/index.ts'
+import { ownKeyFile, type SudoKeyFiles, sudoKeyFiles } from '../../../src/saved-key-file.ts'
 import type { KeySettings } from '../../shared/key-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 
 /**
  * Call it before a subcommand may save a first key.
- * @throws UsageError under sudo, unless the key exists or its file was named.
+ * @throws UsageError under sudo or in a root shell, unless the key exists or its file was named.
  */
 export function refuseFirstKeyUnderSudo({ key }: KeySettings, io: ProcessIo): void {
   const { variables, args = [] } = io
-  if (key !== undefined || existsSync(userKeyFile(variables) ?? '')) return
-  const sudo = sudoKeyFiles(variables)
+  if (key !== undefined || existsSync(ownKeyFile(variables) ?? '')) return
+  const sudo = sudoKeyFiles(variables) ?? ownerKeyFiles(io)
   if (sudo === undefined) return
 
   const { user, usersFile = '', rootsFile = 'FILE' } = sudo
@@ -24,9 +25,15 @@ export function refuseFirstKeyUnderSudo({ key }: KeySettings, io: ProcessIo): vo
     : `sudo ${command} --key ${typedWord(rootsFile)}`
   throw new UsageError(
     [
-      `no key was saved, because under sudo it would belong to root, and the programs of ${user} could not use it.`,
+      `no key was saved, because it would belong to root, and the programs of ${user} could not use it.`,
       `  For the programs of ${user}, without sudo: ${command}`,
       `  For programs that run as root: ${forRoot}`,
     ].join('\n'),
   )
+}
+
+/** A root shell names no user, but the owner of this command may have a key. */
+function ownerKeyFiles({ variables }: ProcessIo): SudoKeyFiles | undefined {
+  const found = findOwnerKey()
+  return found && { user: found.owner, usersFile: found.file, rootsFile: ownKeyFile(variables) }
 }

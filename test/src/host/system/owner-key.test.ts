@@ -11,6 +11,8 @@ import {
   startLyre,
   userKeyFile,
 } from '../../../../src/index.ts'
+import { savedKeyFile } from '../../../../src/saved-key-file.ts'
+import { lyre as command } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 
@@ -19,7 +21,7 @@ const LOCAL = { interface: '127.0.0.1', beacon: false, handleSignals: false }
 const REFUSAL = /pi, who owns .*lamp.* has one.*LYRE_KEY_FILE=.*network\.key.*LYRE_OPEN=1/
 
 /** @returns the key file of the user pi, whose program this process runs in a root shell. */
-function inRootShell(t, { uid = 0 } = {}) {
+function inRootShell(t, { uid = 0, rootsHome = '/nowhere' } = {}) {
   const HOME = newFolder(t)
   const main = join(HOME, 'lamp.js')
   fs.writeFileSync(main, '')
@@ -36,7 +38,7 @@ function inRootShell(t, { uid = 0 } = {}) {
     delete process.env.pm_exec_path
   })
 
-  const accounts = `pi:x:${fs.statSync(main).uid}:100::${HOME}:/bin/sh\n`
+  const accounts = `root:x:0:0::${rootsHome}:/bin/sh\npi:x:${fs.statSync(main).uid}:100::${HOME}:/bin/sh\n`
   fs.readFileSync = (path, ...rest) =>
     path === '/etc/passwd' ? accounts : readFileSync(path, ...rest)
   syncBuiltinESMExports()
@@ -104,4 +106,24 @@ t.test('root starts if the main file or its owner cannot be found', NEEDS_PROC, 
 
   process.argv = [process.execPath]
   t.equal(foundKey(), undefined)
+})
+
+t.test('the command saves no second key in a root shell', NEEDS_PROC, async (t) => {
+  const file = inRootShell(t)
+  saveNetworkKey(file, KEY)
+  const { code, errors } = await command(['secure'], { variables: process.env })
+  t.equal(code, 2)
+  t.match(errors, `set LYRE_KEY_FILE=${file}`)
+})
+
+t.test('root finds its key although sudo has kept the home of the user', NEEDS_PROC, async (t) => {
+  const rootsHome = newFolder(t)
+  const usersFile = inRootShell(t, { rootsHome })
+  const variables = { SUDO_USER: 'pi', HOME: join(usersFile, '../../..') }
+  const rootsFile = userKeyFile({ HOME: rootsHome })
+  saveNetworkKey(rootsFile, KEY)
+  t.equal(savedKeyFile(variables), rootsFile)
+
+  saveNetworkKey(usersFile, KEY)
+  t.equal(savedKeyFile(variables), usersFile, 'a key in that home comes first')
 })
