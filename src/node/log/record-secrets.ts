@@ -29,6 +29,8 @@ export interface Hider extends Required<Pick<Hide, 'field' | 'item'>> {
   readonly message: HideText
   /** Absent if these already are the rules for an error. */
   readonly forError?: (() => Hider) | undefined
+  /** The rules for a warning or an error record, whose fields may hold the message of an error. */
+  readonly inFailure?: Hider | undefined
 }
 
 /**
@@ -49,21 +51,23 @@ export function hiderOf(credentials: Credentials, reread = rereadOwnSecrets): Hi
 
   const detail = textHiderOf((text) => credentials.maskErrorDetail(text))
   const message = (text: string): string => replacePathTokens(detail(text), MASK)
-  const fieldOfError = (key: string, value: unknown): unknown => {
-    // Each string also passes the rules for details, which suffice for a message without a URL.
-    const needsMore = typeof value === 'string' && isMessageKey(key) && hasHttpUrl(value)
-    return needsMore ? message(value) : field(key, withoutStatement(key, value))
-  }
+  // A message without a URL needs only the rules that each string passes.
+  const isMessage = (key: string, value: unknown): value is string =>
+    typeof value === 'string' && isMessageKey(key) && hasHttpUrl(value)
+  const fieldOfError = (key: string, value: unknown): unknown =>
+    isMessage(key, value) ? message(value) : field(key, withoutStatement(key, value))
+  const fieldOfFailure = (key: string, value: unknown): unknown =>
+    isMessage(key, value) ? message(value) : field(key, value)
   const inErrors = Object.assign(detail, { field: fieldOfError, item, message })
   const forError = (): Hider => {
     reread()
     return inErrors
   }
 
-  return Object.assign(
-    textHiderOf((text) => credentials.maskText(text)),
-    { field, item, message, forError },
-  )
+  const mask = (text: string): string => credentials.maskText(text)
+  const rules = { item, message, forError }
+  const inFailure = Object.assign(textHiderOf(mask), { ...rules, field: fieldOfFailure })
+  return Object.assign(textHiderOf(mask), { ...rules, field, inFailure })
 }
 
 function textHiderOf(mask: HideText): HideText {
@@ -100,8 +104,9 @@ export function continuationHider(credentials: Credentials): (line: string) => s
  * Returns the content with `$NAME` or a mask in place of each secret. The record is unchanged.
  * @param isFailure whether its text counts as the message of an error.
  */
-export function withoutSecrets(record: Partial<Content>, hide: Hider, isFailure = false): Content {
+export function withoutSecrets(record: Partial<Content>, hider: Hider, isFailure = false): Content {
   const { text = '', fields } = record
+  const hide = (isFailure && hider.inFailure) || hider
   let hideText = isFailure ? hide.message : hide
   const plainJson = fields && plainJsonOf(fields, hide)
   if (!fields || plainJson !== undefined) return { text: hideText(text), fields, json: plainJson }

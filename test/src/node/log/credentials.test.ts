@@ -209,6 +209,7 @@ t.test('the text of a warning or an error is masked as a message of an error', a
   const masked = 'http://pi/[hidden]?page=2&appid=[hidden]'
   for (const level of ['warning', 'error'])
     t.equal(recordAt(level, lyre, url, { url }), `${masked} {"url":"${url}"}`)
+  t.equal(recordAt('error', lyre, 'failed', { error: url }), `failed {"error":"${masked}"}`)
   t.equal(recordAt('info', lyre, url), `${url} `)
 })
 
