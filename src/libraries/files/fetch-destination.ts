@@ -228,10 +228,14 @@ export class Destination {
     }
 
     inspector.record.begin(this.#options)
+    // On a full disk, the record may need their room.
+    await this.#tempFiles.removeUseless()
     await retryWhileFull(() => inspector.record.save())
 
     this.#placer.begin(needed())
     await this.#folders.open(signal)
+    // A folder may have been read-only until now.
+    await this.#tempFiles.removeUseless()
     await retryWhileFull(() => this.#tempFiles.begin(attributes))
     await this.#planReplacing(needed())
     await forEachAtOnce(manifest.files.keys(), (index) => {

@@ -404,7 +404,8 @@ interface Codes {
   /** No piece of a fetch or an update has arrived for 30 s. */
   'fetch-stuck': Code<'status', 'problem'>
   /**
-   * A kept folder has known of a newer version for 10 minutes, without any progress.
+   * A kept folder has known of a newer version for 10 minutes without any progress, or has lost a
+   * file.
    * @see docs/reference/files.md#kept-folders
    */
   'folder-behind': Code<'status', 'problem'>

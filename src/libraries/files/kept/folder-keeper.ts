@@ -102,7 +102,8 @@ export class FolderKeeper {
   async #restore(saved: SavedVersion): Promise<void> {
     const { key, value, manifest } = saved
     const holding = await this.#hub.runExclusively(key, () => restore(this.#place, saved))
-    if (holding === undefined || this.#scope.isClosed) return
+    if (this.#scope.isClosed) return
+    if (holding === undefined) return this.#noteChange(saved)
 
     this.#report(value)
     // A new fingerprint saves time at the next start, so a full or read-only disk is no failure.
@@ -111,6 +112,14 @@ export class FolderKeeper {
     if (this.#hub.ownKeys().includes(key)) return
     this.#hub.add(holding)
     this.#hub.trim()
+  }
+
+  /** Without `delete`, the folder may be an inbox, from which people move files away. */
+  #noteChange({ value: { name }, fingerprint }: SavedVersion): void {
+    const { folder } = this.#place
+    if (!this.#place.delete || fingerprint === undefined) return
+    const text = `${folder} no longer has all of ${name}, because a file was changed or removed there: share ${name} again`
+    this.#scope.note('folder-behind', text, { subject: name, topic: `${folder} ${name} changed` })
   }
 
   /** The version that the folder should have, unless it has no use for any (files.md 7.2). */
@@ -128,20 +137,25 @@ export class FolderKeeper {
     const beats = offered && hub.hasPublisher(key, offered.id) ? replaces : isNewer
     if (offered !== undefined && !rivals.some((rival) => beats(rival, offered))) return offered
 
-    // A fetch goes on while its version is away, because each machine may be off for a while.
-    const running = this.#pursuits.get(key)?.offer
-    if (restored === undefined || saved === undefined) return this.#unlessBehind(restored, running)
-    const isNews =
-      restored.id === saved.value.id
-        ? saved.fingerprint === undefined
-        : isNewer(restored, saved.value)
-    return isNews ? this.#unlessBehind(restored, running) : undefined
+    return restored && this.#isNews(restored) ? restored : undefined
   }
 
-  #unlessBehind(value: OfferValue | undefined, running: Offer | undefined): OfferValue | undefined {
-    const isBehind =
-      value && running?.peers.length && isNewer(internalsOfOffer(running).version, value)
-    return isBehind ? undefined : value
+  /**
+   * Whether a restored version is later than the saved one and those that are being fetched. They
+   * may be of other publishers, as after the renaming of a laptop.
+   */
+  #isNews(restored: OfferValue): boolean {
+    const { value: saved, fingerprint } = this.#saved.get(restored.name) ?? {}
+    if (saved?.id === restored.id ? fingerprint !== undefined : saved && !isNewer(restored, saved))
+      return false
+    // A fetch goes on while its version is away, because each machine may be off for a while.
+    return !this.#pursuitsOf(restored.name).some(
+      ({ offer }) => offer.peers.length > 0 && isNewer(internalsOfOffer(offer).version, restored),
+    )
+  }
+
+  #pursuitsOf(name: string): Pursuit[] {
+    return [...this.#pursuits.values()].filter(({ offer }) => offer.name === name)
   }
 
   /** Fetches a version until it is in place, another one replaces it, or no peer has it. */
@@ -149,9 +163,11 @@ export class FolderKeeper {
     const { key, version } = internalsOfOffer(offer)
     const scope = Scope.overRestarts(this.#scope.lyre, this.#scope.signal)
     const pursuit = { offer, scope }
-    this.#pursuits
-      .get(key)
-      ?.scope.close(new OfferEndedError(`there is a newer version of ${offer.name}`))
+    for (const earlier of this.#pursuitsOf(offer.name)) {
+      const other = internalsOfOffer(earlier.offer)
+      if (other.key === key || other.version.isRestored)
+        earlier.scope.close(new OfferEndedError(`there is a newer version of ${offer.name}`))
+    }
     this.#pursuits.set(key, pursuit)
     this.#endOrphans()
     scope.on(scope.lyre, 'stop', () =>
@@ -255,6 +271,7 @@ export class FolderKeeper {
   #report({ id, name, from, files, bytes }: OfferValue): void {
     if (this.#reported.get(name) === id || this.#scope.isClosed) return
     this.#reported.set(name, id)
+    this.#scope.clear('folder-behind', `${this.#place.folder} ${name} changed`)
     const call = async (): Promise<unknown> =>
       this.#options.onComplete?.({ id, name, from, files, bytes })
     call().catch((error: unknown) => {

@@ -111,20 +111,27 @@ export class TempFiles {
     await forEachAtOnce(needed, (file) => this.#checkTempFile(file, listed, onFound))
   }
 
-  /** Removes the temporary files that are of no use, and makes the others private. */
+  /** Removes the temporary files that this version has no use for. */
+  async removeUseless(): Promise<void> {
+    await this.#forEachFound(false, (path) => this.#store.remove(path))
+  }
+
+  /** Makes the temporary files private that this version goes on with. */
   async begin(attributes: AttributeWriter): Promise<void> {
-    await forEachAtOnce(this.#found, async ([name, isOfUse]) => {
-      const path = this.#inspector.pathOf(name)
-      // An error is ignored here, because writing the file will then fail and report it.
-      const done = isOfUse ? attributes.set(path, { mode: 0o600 }) : this.#store.remove(path)
-      await done.catch(() => undefined)
-    })
+    await this.#forEachFound(true, (path) => attributes.set(path, { mode: 0o600 }))
     this.#found.clear()
     const inTempFile: number[] = []
     for (let piece = 0; piece < this.pieces.count; piece++) {
       if (this.held.has(piece)) inTempFile.push(piece)
     }
     await this.#list?.begin(inTempFile)
+  }
+
+  /** An error is ignored here, because writing the file will then fail and report it. */
+  async #forEachFound(isOfUse: boolean, act: (path: string) => Promise<unknown>): Promise<void> {
+    await forEachAtOnce(this.#found, async ([name, hasUse]) => {
+      if (hasUse === isOfUse) await act(this.#inspector.pathOf(name)).catch(() => undefined)
+    })
   }
 
   /**

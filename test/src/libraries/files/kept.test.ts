@@ -26,8 +26,8 @@ function createSite(t, links = {}) {
   }
 
   /** Shares exactly these files, and leaves after the time. */
-  const share = async (files, ms = 10_000) => {
-    const laptop = boot('laptop')
+  const share = async (files, ms = 10_000, from = 'laptop') => {
+    const laptop = boot(from)
     await simulation.runUntil(laptop.lyre.disk.rm('/films', { recursive: true, force: true }))
     for (const [name, content] of Object.entries(files))
       laptop.disk.writeFile(`/films/${name}`, content)
@@ -114,6 +114,41 @@ t.test('a folder with a changed file restores nothing, and fetches nothing again
   play('other')
   await simulation.run(10_000)
   t.same([again.read('playlist'), late.read('playlist')], ['summer', 'winter'])
+})
+
+t.test('a folder that has lost a file says so, until the version is shared again', async (t) => {
+  const { simulation, play, share } = createSite(t)
+  const first = play('player')
+  await share({ playlist: 'winter', winter: 'snow' })
+  await simulation.runUntil(first.lyre.disk.rm('/media/films/winter'))
+  await simulation.run(60_000)
+  first.cut()
+
+  const { lyre, versions } = play('player')
+  await simulation.run(10_000)
+  t.match(lyre.problems(), [{ code: 'folder-behind', text: /share films again/ }])
+  await share({ playlist: 'winter', winter: 'snow' })
+  t.same([lyre.problems(), versions], [[], ['winter']])
+})
+
+t.test("a restored version never replaces a later one of the laptop's new name", async (t) => {
+  const { simulation, play, share } = createSite(t)
+  const spare = play('spare')
+  await share({ playlist: 'old' })
+  spare.cut()
+  await simulation.run(60_000)
+  const screen = play('screen')
+  await share({ playlist: 'new' }, 10_000, 'notebook')
+  screen.cut()
+
+  for (const name of ['spare', 'screen']) play(name)
+  await simulation.run(10_000)
+  const cards = ['a', 'b', 'c'].map((name) => play(name, { overwrite: true }))
+  await simulation.run(300_000)
+  t.same(
+    cards.map(({ read }) => read('playlist')),
+    ['new', 'new', 'new'],
+  )
 })
 
 t.test('a folder that another fetch has completed is restored from a peer', async (t) => {
