@@ -8,15 +8,20 @@ import type { Reading } from './file-format.ts'
 /** A longer step means that the clock was set, as from 1970. */
 const DOWNTIME_MS_MAX = 10 * 365 * 86_400_000
 
-/** How far the wall clock has advanced since the last save, if the machine has rebooted since. */
-export function downtimeOf(last: Reading | undefined, present: Reading): number {
-  if (last?.wall === undefined || present.wall === undefined) return 0
-  const ms = present.wall - last.wall
-  return last.bootId !== present.bootId && ms > 0 && ms <= DOWNTIME_MS_MAX ? ms : 0
+/** How far the wall clock has advanced since the last save. Undefined without a reboot since. */
+export function downtimeOf(last: Reading | undefined, present: Reading): number | undefined {
+  if (last?.wall === undefined || present.wall === undefined) return undefined
+  return last.bootId === present.bootId ? undefined : downtimeIn(present.wall - last.wall)
 }
 
-export function addDowntime(entry: Entry, ms: number): void {
-  if (ms === 0 || entry.expiresAt === NEVER) return
+/** The part of a step of the wall clock that may be downtime. */
+export function downtimeIn(stepMs: number): number {
+  return stepMs > 0 && stepMs <= DOWNTIME_MS_MAX ? stepMs : 0
+}
+
+/** A downtime of 0 marks an entry that has been through a reboot. */
+export function addDowntime(entry: Entry, ms: number | undefined): void {
+  if (ms === undefined || entry.expiresAt === NEVER) return
   entry.downtimeMs = (entry.downtimeMs ?? 0) + ms
 }
 

@@ -65,6 +65,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   readonly #view: View
   readonly #edits: Edits
   readonly #remoteValidation: RemoteValidation
+  readonly #downtimeExpiry: DowntimeExpiry
   readonly #conflictLookup: ConflictLookup
   /**
    * The conflicts found while opening, as [winner, loser]. open() emits them at its end, and sets
@@ -111,6 +112,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
       this.#writes.saver?.handleNews(),
     )
     this.#view = view
+    this.#downtimeExpiry = new DowntimeExpiry(context, driver, files?.entries)
     this.#edits = new Edits(context, view, settings.validators)
     this.#remoteValidation = new RemoteValidation(replica, driver, this.#waiters)
     this.#conflictLookup = new ConflictLookup(context, replica, driver, this.#waiters)
@@ -130,7 +132,7 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   async open(): Promise<void> {
     const { scope } = this.#context
     this.#driver.start()
-    new DowntimeExpiry(this.#context, this.#driver).check()
+    this.#downtimeExpiry.check()
     const limits = { signal: scope.signal, timeoutMs: NEVER }
     const poll = () => this.#replica.isOpen || undefined
     // The first flush fsyncs what a killed process may have left in the page cache.

@@ -106,7 +106,7 @@ async function load(
     table.restore(entry, now)
     if ((index + 1) % SLICE_RECORDS === 0) await endSlice(scope)
   }
-  if (downtimeMs > 0 && table.canExpire) file?.outdate()
+  if (downtimeMs && table.canExpire) file?.outdate()
   if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
 
   const loserFile = new LoserFile(lyre, name, table)

@@ -20,9 +20,9 @@ t.test(
     const rebooted = { ...READING, bootId: 'b'.repeat(32), wall: 5_000 }
     t.equal(downtimeOf(READING, rebooted), 4_000)
     t.equal(downtimeOf(READING, { ...rebooted, wall: 0 }), 0)
-    t.equal(downtimeOf(READING, { ...READING, wall: 5_000 }), 0)
-    t.equal(downtimeOf({ ...READING, wall: undefined }, rebooted), 0)
-    t.equal(downtimeOf(undefined, rebooted), 0)
+    t.equal(downtimeOf(READING, { ...READING, wall: 5_000 }), undefined)
+    t.equal(downtimeOf({ ...READING, wall: undefined }, rebooted), undefined)
+    t.equal(downtimeOf(undefined, rebooted), undefined)
     t.equal(downtimeOf(READING, { ...rebooted, wall: WRITTEN_AT }), 0, 'a clock leaves 1970')
   },
 )

@@ -295,9 +295,29 @@ t.test('a holder that learns the time while it runs keeps its own entries', asyn
   before.cut()
   await building.run(60_000)
   const door = await building.open('door', { findMs: 0 })
-  building.simulation.setWallClock('door', door.lyre.clock.wall() + 10 * DAY_MS)
+  building.simulation.setWallClock('door', 10 * DAY_MS)
   await building.run(120_000)
   t.same(door.all(), { guest: 'Ada' })
+})
+
+t.test('a holder that learns after its boot how long it was off counts that time', async (t) => {
+  const building = new Building(t)
+  const [office, first] = [await building.open('office'), await building.open('door')]
+  await office.set('guest', 'Ada', { expiresMs: DAY_MS })
+  await building.run(1_000)
+  office.cut()
+
+  let door = first
+  const values = []
+  for (const _night of [1, 2]) {
+    door.cut()
+    building.simulation.setWallClock('door', -3_600_000)
+    door = await building.open('door', { findMs: 0 })
+    building.simulation.setWallClock('door', 0.6 * DAY_MS)
+    await building.run(180_000)
+    values.push(door.all())
+  }
+  t.same(values, [{ guest: 'Ada' }, {}])
 })
 
 t.test('a program that cron starts each minute counts the time between its runs', async (t) => {
