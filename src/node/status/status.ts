@@ -139,10 +139,9 @@ export class Status implements NodePart {
     const events = problems.takeEvents()
     this.#changeAt = problems.pollTimeout()
     if (events.some(({ problem }) => problem.count !== null)) {
-      this.#saveAt = Math.min(
-        this.#saveAt,
-        Math.max(this.#clock.now(), this.#savedAt + SAVE_INTERVAL_MS),
-      )
+      // What an operator has acknowledged must not return after a power cut.
+      const pauseMs = problems.losses().length === 0 ? 0 : SAVE_INTERVAL_MS
+      this.#saveAt = Math.min(this.#saveAt, Math.max(this.#clock.now(), this.#savedAt + pauseMs))
     }
     const hasChanged = events.length > 0 || problems.version !== this.#version
     this.#version = problems.version

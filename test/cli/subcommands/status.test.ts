@@ -208,6 +208,17 @@ t.test('a clock that is far from the others is a warning until it is set', async
   t.same(await codes(), [])
 })
 
+t.test('an acknowledged loss does not return after a kill', async (t) => {
+  const { simulation, nodes, status } = await house(t)
+  Problems.of(nodes[0]).lose('feed-gap', 3, (sum) => `${sum} entries are lost`, {})
+  await status('--acknowledge')
+  await simulation.run(1_000)
+  simulation.crash(nodes[0])
+  const pump = simulation.restart(nodes[0])
+  await simulation.runUntil(pump.start())
+  t.strictSame(pump.problems(), [])
+})
+
 t.test('--acknowledge ends the reports of losses', async (t) => {
   const { nodes, status } = await house(t)
   Problems.of(nodes[0]).lose('feed-gap', 3, (sum) => `${sum} entries are lost`, {})
