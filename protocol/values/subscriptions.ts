@@ -16,7 +16,7 @@ export const EVERY_KEY = '*'
  */
 export const NO_KEY = ''
 
-const GROUP_START = groupOfChannel('lyre/wish/')
+const GROUP_START = /* @__PURE__ */ groupOfChannel('lyre/wish/')
 /** The longest subscription. With its prefix, it reaches the length limit of a channel name. */
 const SUBSCRIPTION_BYTES_MAX = 190
 /** Replaces the subscriptions of a peer that has too many, so that it gets all values. */

@@ -106,15 +106,15 @@ interface Search {
 let searches: readonly Search[] | undefined
 let anyName: RegExp | undefined
 
-export const CREDENTIALS = new NodeRegistry<Credentials>()
+export const CREDENTIALS = /* @__PURE__ */ new NodeRegistry<Credentials>()
+
+/** The rules of a node, or the default ones if `node` is none. */
+export function credentialsOf(node: unknown): Credentials {
+  return CREDENTIALS.get(node) ?? new Credentials()
+}
 
 export class Credentials {
   readonly #readable: ReadonlySet<string>
-
-  /** The rules of a node, or the default ones if `node` is none. */
-  static of(node: unknown): Credentials {
-    return CREDENTIALS.get(node) ?? new Credentials()
-  }
 
   /** @param readable the names of fields that are not to be masked. */
   constructor(readable: readonly string[] = []) {

@@ -2,7 +2,7 @@
 // part has its own registry beside its class, so that no file has to know the whole node.
 
 /** The clocks of all nodes. A wrapper or proxy of a node exposes the same clock object. */
-const clocks = new WeakSet<object>()
+const clocks = /* @__PURE__ */ new WeakSet<object>()
 
 /** One kind of part, for each node of this copy of Lyre. */
 export class NodeRegistry<Part> {

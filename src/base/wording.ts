@@ -31,3 +31,8 @@ export function listNames(names: readonly string[]): string {
 export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
+
+/** Quotes a word for a shell, if needed. */
+export function quoted(word: string): string {
+  return /^[\w.@/:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+}

@@ -25,7 +25,7 @@ export { type CallSite, captureSite, withSite } from '../base/call-site.ts'
 export { blameCaller, isCallersError } from '../base/callers-errors.ts'
 export { type Closable, closable, type Subscription, subscription } from '../base/closable.ts'
 export { copyOptions } from '../base/copy-options.ts'
-export { Credentials } from '../base/credentials.ts'
+export { Credentials, credentialsOf } from '../base/credentials.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/disk-helpers.ts'
 export { reserveOf } from '../base/disk-reserve.ts'
 export { formatCompactAge } from '../base/durations.ts'
@@ -67,7 +67,7 @@ export {
   warnOfUnservedMethods,
 } from '../base/unknown-options.ts'
 export { Waiters, type WaitLimits } from '../base/waiters.ts'
-export { listNames, pluralize, sanitize } from '../base/wording.ts'
+export { listNames, pluralize, quoted, sanitize } from '../base/wording.ts'
 export {
   type Attempt,
   beginAttempt,
@@ -94,7 +94,7 @@ export { usageWarningsOf } from '../node/advice/usage-warnings.ts'
 export type { Channel, ChannelMessage } from '../node/channels/channel.ts'
 export type { SendQueues, SlowPeers } from '../node/channels/slow-peers.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/peer-descriptions.ts'
-export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
+export { type Actor, Rights, type Signed } from '../node/devices/rights.ts'
 export { text, type ValueEvent } from '../node/events/events.ts'
 export { listen } from '../node/events/library-listeners.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'

@@ -23,6 +23,14 @@ t.test('the whole client adds at most 34 kB to a page', async (t) => {
   t.ok(length <= 34_000, `${length} bytes`)
 })
 
+t.test('a page that only uses a service gets at most 24 kB', async (t) => {
+  const page = `import { join } from 'lyre/browser'
+    import { defineService, use } from 'lyre/services'
+    await use(await join(), defineService('lamp')).set(true)`
+  const { length } = gzipSync(await bundle(page, { platform: 'browser' }))
+  t.ok(length <= 24_000, `${length} bytes`)
+})
+
 t.test('Jest with jsdom, Electron and servers get the services of Node.js', async (t) => {
   const external = ['node:*', 'multicast-dns']
   for (const list of ['browser', 'browser module electron', 'browser module node', 'module']) {

@@ -6,6 +6,7 @@ import { setImmediate as settle } from 'node:timers/promises'
 import t from 'tap'
 import { defineService } from '../../src/libraries/services/index.ts'
 import { TabCalls } from '../../web/client/tab-calls.ts'
+import { servicesOf } from '../../web/client/tab-services.ts'
 import { CallBridge } from '../../web/shared/call-bridge.ts'
 import { wholeList } from '../support/list-patterns.ts'
 
@@ -15,7 +16,7 @@ const MOTOR = defineService('motor', { move: { oneAtATime: true } })
 function start(handlerOf) {
   const story = []
   const ends = []
-  const node = new CallBridge({ send: (step) => tab.bridge.handleStep(step) })
+  const node = new CallBridge((step) => tab.bridge.handleStep(step))
   const tab = new TabCalls(async ({ call }) => call && node.handleStep(call))
 
   const work = (name) => {
@@ -24,7 +25,7 @@ function start(handlerOf) {
   }
   const contexts = { run: (_, act) => act() }
   const handlers = { move: handlerOf(work), stop: work }
-  const serve = () => tab.serve({ service: MOTOR, handlers, contexts })
+  const serve = () => servicesOf(tab).serve({ service: MOTOR, handlers, contexts })
 
   /** @returns a function that cancels the call. */
   const call = async (name, method = 'move') => {

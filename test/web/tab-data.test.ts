@@ -4,6 +4,8 @@ import t from 'tap'
 import * as z from 'zod'
 import { CallError, defineService } from '../../src/libraries/services/index.ts'
 import { TabCalls } from '../../web/client/tab-calls.ts'
+import { servicesOf } from '../../web/client/tab-services.ts'
+import { BridgeAnswers } from '../../web/shared/bridge-answers.ts'
 import { CallBridge } from '../../web/shared/call-bridge.ts'
 import { errorToData } from '../../web/shared/json-encoding.ts'
 
@@ -17,12 +19,19 @@ const peer = { uuid: 'A', name: 'hall' }
 
 /** @param run answers the calls of the tab. */
 function start(run, handlers = {}) {
-  const node = new CallBridge({ send: (step) => tab.bridge.handleStep(step), run })
+  const send = (step) => tab.bridge.handleStep(step)
+  const node = new CallBridge(send)
+  node.answers = new BridgeAnswers({ send, run })
   const tab = new TabCalls(
     async ({ call }) => call && node.handleStep(call),
     async () => 0,
   )
-  tab.serve({ service: DOOR, handlers, contexts: { run: (_, act) => act() }, onError() {} })
+  servicesOf(tab).serve({
+    service: DOOR,
+    handlers,
+    contexts: { run: (_, act) => act() },
+    onError() {},
+  })
   const callTab = (method) =>
     node.call(() => ({ service: 'door', method, args: [], options: { peer } }), {})
   return { callTab, one: tab.remote(DOOR, {}, false), all: tab.remote(DOOR, {}, true) }

@@ -5,6 +5,7 @@ import { z } from 'zod'
 import { checkCommand } from '../../src/json-lines/command-schemas.ts'
 import { inferService, watchDescriptions } from '../../src/libraries/services/index.ts'
 import { TabCalls } from '../../web/client/tab-calls.ts'
+import { servicesOf } from '../../web/client/tab-services.ts'
 import { TAB_COMMANDS } from '../../web/server/tabs/tab-commands.ts'
 import { TabNodeCalls } from '../../web/server/tabs/tab-node-calls.ts'
 import { wholeList } from '../support/list-patterns.ts'
@@ -19,11 +20,11 @@ t.test('a tab describes its methods and values, also after it has rejoined', asy
     huge: { arguments: z.tuple([]).describe('a'.repeat(300_000)) },
     show: { arguments: z.tuple([z.boolean()]) },
   })
-  const serving = tab.serve({ service, handlers: { huge() {}, show() {} } })
-  tab.describeValue('on', z.boolean().meta({ call: 'screen.show' }))
+  const serving = servicesOf(tab).serve({ service, handlers: { huge() {}, show() {} } })
+  servicesOf(tab).describeValue('on', z.boolean().meta({ call: 'screen.show' }))
 
   server = new TabNodeCalls(second, second.clock, () => {})
-  tab.announceAll()
+  tab.services.announceAll()
   const watch = watchDescriptions(first)
   await simulation.run(500)
   t.has(watch.get(second.uuid), {

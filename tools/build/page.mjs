@@ -4,7 +4,11 @@ import { readFileSync } from 'node:fs'
 import { buildSync } from 'esbuild'
 import { licencesOf } from './inlined.mjs'
 
-const BROWSERS = ['chrome108', 'firefox112', 'safari16']
+const BROWSERS = {
+  target: ['chrome108', 'firefox112', 'safari16.4'],
+  // They know all properties that Lyre uses. A pattern that esbuild rewrites stays even if unused.
+  supported: { 'regexp-unicode-property-escapes': true },
+}
 /** The usual entry is CommonJS, for which esbuild would add its helpers to each bundle. */
 const ES_MODULES = { eventemitter3: './node_modules/eventemitter3/dist/eventemitter3.esm.js' }
 /** `lyre dev` writes them for its programs. In this module, they survive a bundler too. */
@@ -33,7 +37,7 @@ export function browserEntries() {
       entryPoints: [`web/client/${name}.ts`],
       format: 'esm',
       write: false,
-      target: BROWSERS,
+      ...BROWSERS,
       ...options,
     }).outputFiles[0].text
 
@@ -61,8 +65,10 @@ function buildPage() {
       minify: true,
       write: false,
       metafile: true,
-      target: BROWSERS,
+      ...BROWSERS,
       alias: ES_MODULES,
+      // The minifier shortens only the global.
+      define: { 'Number.POSITIVE_INFINITY': 'Infinity' },
       // A browser always reads a module as UTF-8, so its characters need no escapes.
       charset: options.format === 'esm' ? 'utf8' : 'ascii',
       ...options,

@@ -20,7 +20,7 @@ import type {
   OverrunEvent,
 } from '../../src/node/events/events.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'
-import type { CallStep } from '../shared/call-bridge.ts'
+import type { CallStep } from '../shared/call-steps.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 import { Connection } from './connection.ts'
 import { PeerBook } from './peer-table.ts'
@@ -311,7 +311,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
       ...Array.from(this.#values.values(), (aged) => aged()),
     ]
     const restored = commands.map((command) => this.#connection.request(command))
-    this.#calls.announceAll()
+    this.#calls.services?.announceAll()
     const [self] = await Promise.all([started, this.#started, ...restored])
     this.#self = self
   }

@@ -17,6 +17,7 @@ import {
 import type { ValueOptions } from '../../src/node/values/values.ts'
 import type { JoinedTab } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'
+import { servicesOf } from './tab-services.ts'
 import { checkWrite } from './typed-writes.ts'
 
 /** The result of typedValues(). Its methods are those of the tab, for keys with a validator. */
@@ -66,8 +67,9 @@ function createValues(lyre: JoinedTab, validators: KeyValidators): object {
     async set(key: string, value: unknown, options?: ValueOptions): Promise<void> {
       validators.checkKey(key)
       const sent = value === undefined ? undefined : checkWrite(validators, key, value)
+      const calls = callsOf.get(lyre)
       for (const name of validators.patterns) {
-        callsOf.get(lyre)?.describeValue(name, validators.declaredFor(name))
+        if (calls) servicesOf(calls).describeValue(name, validators.declaredFor(name))
       }
       await lyre.set(key, sent, options)
     },

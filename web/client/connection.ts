@@ -5,6 +5,7 @@ import { jsonExcess, measureJson } from '../../protocol/base/json-size.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import { type ErrorData, errorFromData } from '../shared/json-encoding.ts'
 import {
+  BEAT_MS,
   GOODBYE_PATH,
   POST_BYTES_MAX,
   POST_LENGTH_MAX,
@@ -38,6 +39,8 @@ const CHARACTERS_PER_MS = 50
  * reply to it is ignored.
  */
 const NO_COMMAND = '0'
+/** If all posts fail for this long, the tab counts as disconnected although events arrive. */
+const FAILING_MS = 2 * BEAT_MS
 /** The message with which open commands fail when the tab stops. */
 export const HAS_LEFT = 'this tab has left: join() again'
 
@@ -77,6 +80,8 @@ export class Connection {
   #timer: number | undefined
   #isPosting = false
   #isDue = false
+  /** When the first post began that the server has not answered since. */
+  #failingSince = Number.POSITIVE_INFINITY
   /** The characters that have arrived since the last post began. */
   #unconfirmedLength = 0
   readonly #open = new Set<Promise<unknown>>()
@@ -185,7 +190,7 @@ export class Connection {
       if (this.#stream === '') handleTokenAccepted(this.#token)
       this.#stream = message.stream
       session.clock.sample(message.now ?? 0)
-      this.#handlers.status(true, undefined)
+      this.#handlers.status(performance.now() - this.#failingSince < FAILING_MS, undefined)
     } else if (!('tab' in message)) this.#handleStreamEnd(message.refusal)
     else if (message.number === session.seen + 1) {
       session.seen++
@@ -206,6 +211,7 @@ export class Connection {
 
   /** A wrong link may have left its token behind, on a page that never connected. */
   #handleStreamEnd(refusal: string | undefined): void {
+    this.#failingSince = Number.POSITIVE_INFINITY
     const token = refusal === undefined ? undefined : handleTokenRefused(this.#token)
     if (token === undefined || !this.#session.isNew) this.#break(refusal)
     else {
@@ -237,20 +243,25 @@ export class Connection {
     await Promise.resolve()
     while (this.#isDue && this.#stream !== '') {
       this.#isDue = false
-      await this.#exchange().catch(() => {})
+      const sentAt = performance.now()
+      const isAnswered = await this.#exchange().catch(() => false)
+      this.#failingSince = isAnswered
+        ? Number.POSITIVE_INFINITY
+        : Math.min(this.#failingSince, sentAt)
     }
     this.#isPosting = false
   }
 
-  async #exchange(): Promise<void> {
+  /** @returns whether the server itself has answered, and not only a proxy. */
+  async #exchange(): Promise<boolean> {
     const session = this.#session
     const batch = this.#nextBatch(false)
     this.#unconfirmedLength = 0
     const response = await this.#fetch(batch, false)
     const text = await response.text()
-    if (session !== this.#session || this.#stream === '') return
-
     const versions = response.headers.get(SERVER_HEADER)
+    if (session !== this.#session || this.#stream === '') return versions !== null
+
     const mismatch = versions && checkServerVersion(versions)
     if (mismatch) this.#break(mismatch)
     else if (response.status === 413) this.#dropLongest(batch)
@@ -264,6 +275,7 @@ export class Connection {
       const hasMoved = length > 0 || this.#unconfirmedLength > 0
       if (hasMoved && session.commands.length > 0) this.#isDue = true
     }
+    return versions !== null
   }
 
   /**

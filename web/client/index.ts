@@ -26,6 +26,7 @@ import { trackHotUpdates } from './hot-reload.ts'
 import { followUpdates } from './page-updates.ts'
 import { ROOT } from './server-url-and-token.ts'
 import { callsOf, type TabCalls } from './tab-calls.ts'
+import { servicesOf } from './tab-services.ts'
 
 export type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 export type { PeerValue } from '../../protocol/values/peer-values.ts'
@@ -117,7 +118,7 @@ export function serve<Methods extends object, Called extends object = Methods>(
   if (lyre.isReadOnly) throw new UsageError(READ_ONLY)
   refuseUnknownOptions('serve()', options, { onError: true })
   const { onError } = copyOptions(options, { onError: true })
-  return callsOfTab(lyre).serve({ service, handlers, onError, contexts })
+  return servicesOf(callsOfTab(lyre)).serve({ service, handlers, onError, contexts })
 }
 
 /**

@@ -79,6 +79,12 @@ export function errorToData(error: unknown): ErrorData {
   return { ...describeError(error), peer, reason, thrown }
 }
 
+/** Encodes an error of Lyre itself, which has no secret to remove. */
+export function ownErrorToData(error: Error): ErrorData {
+  const { code = 'failed', message: text, peer, reason } = error as Partial<CallError> & Error
+  return { code, text, peer, reason }
+}
+
 /** Creates an error of the same class again. */
 export function errorFromData({ code, text, peer, reason = text, thrown }: ErrorData): Error {
   const Class = peer === undefined ? CLASSES.get(code) : undefined

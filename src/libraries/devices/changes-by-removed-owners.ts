@@ -11,9 +11,9 @@ import {
   type Statement,
 } from '../../../protocol/devices/list-entries.ts'
 import type { Rule } from '../../../protocol/devices/rights.ts'
+import { quoted } from '../../base/wording.ts'
 import { UsageError } from '../../errors.ts'
 import { findDevice, isCalled } from '../../node/devices/list-editor.ts'
-import { quoted } from '../../node/devices/rights.ts'
 import { byName } from './listing.ts'
 
 /** A change of the list that a lost owner has signed. */

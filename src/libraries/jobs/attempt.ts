@@ -4,7 +4,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import type { Assignment, Outcome } from '../../../protocol/jobs/exchange.ts'
 import { decodePayload, encodePayload, NOTE_LENGTH_MAX } from '../../../protocol/jobs/payload.ts'
 import type { AbortCause } from '../../../protocol/jobs/worker-machine.ts'
-import { Credentials, checkNumber, noteDone, pause, type Scope, UsageError } from '../kit.ts'
+import { checkNumber, credentialsOf, noteDone, pause, type Scope, UsageError } from '../kit.ts'
 import { type QueueDefinition, toPayload, toValidPayload, validate } from './definition.ts'
 import { messageOf, messageWithCauseOf } from './errors.ts'
 import type { JobContext, JobHandler } from './types.ts'
@@ -157,7 +157,7 @@ export class Attempt {
   #failure(type: 'invalid' | 'failed' | 'result', error: unknown): Outcome {
     const { scope, queue } = this.#place
     const { ticket, id, attempt } = this.assignment
-    const message = messageWithCauseOf(error, Credentials.of(scope.lyre))
+    const message = messageWithCauseOf(error, credentialsOf(scope.lyre))
     const text = `attempt ${attempt} of the job ${id} of the queue ${queue.name} has failed: ${message}`
     const subject = queue.name
     const about = { subject, topic: subject, itemId: id }

@@ -4,7 +4,7 @@ import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'
 import {
-  Credentials,
+  credentialsOf,
   isCallersError,
   logFailure,
   noteHandlerFailure,
@@ -32,7 +32,7 @@ export class HandlerFailures {
     if (isCallersError(error)) return
     const topic = `${service.name}.${method}`
     noteHandlerFailure({ error, handler: `${topic}()` })
-    const reason = describeError(error, Credentials.of(this.#scope.lyre)).text.slice(
+    const reason = describeError(error, credentialsOf(this.#scope.lyre)).text.slice(
       0,
       TEXT_LENGTH_MAX,
     )

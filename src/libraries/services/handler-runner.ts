@@ -3,7 +3,7 @@
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Callee, IncomingCall, Outcome } from '../../../protocol/services/callee.ts'
 import {
-  Credentials,
+  credentialsOf,
   isPromise,
   type Lyre,
   noteDone,
@@ -321,7 +321,7 @@ export class Runner {
     if (run.isHurried && isAbortError && !call.isAborted) this.#callee.drop(call)
     const isCancelled = call.isAborted && isAbortError
     if (!isCancelled) this.#failures.report(error, served, call.method, context.peer)
-    const credentials = Credentials.of(this.#lyre)
+    const credentials = credentialsOf(this.#lyre)
     const thrown = thrownOf(error, credentials)
     this.#finish(run, { type: 'error', ...describeError(error, credentials), thrown })
   }

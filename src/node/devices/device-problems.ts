@@ -5,6 +5,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
 import { SHORT_ID_DIGITS } from '../../../protocol/devices/effective-rights.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
+import { quoted } from '../../base/wording.ts'
 import type { ConnectionNotice, NodePart, PeerChange } from '../node-part.ts'
 import type { PublicNode } from '../public-node.ts'
 import { isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
@@ -12,7 +13,7 @@ import { Warnings } from '../warnings/warnings.ts'
 import type { DeviceContext } from './context.ts'
 import type { DeviceGate } from './device-gate.ts'
 import { KeyOnlyNodes } from './key-only-nodes.ts'
-import { quoted, Rights } from './rights.ts'
+import { Rights } from './rights.ts'
 
 const DAY_MS = 86_400_000
 const MET_MAX = 4_096

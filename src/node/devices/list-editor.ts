@@ -28,9 +28,9 @@ import {
 } from '../../../protocol/devices/rights.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import { shown } from '../../base/argument-checks.ts'
+import { quoted } from '../../base/wording.ts'
 import { UsageError } from '../../errors.ts'
 import type { OwnDevice } from './own-device.ts'
-import { quoted } from './rights.ts'
 
 /** What an owner says about a device. */
 export type Description = Pick<Grant, 'name' | 'roles' | 'nodes' | 'invitation'>

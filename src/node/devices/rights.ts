@@ -14,6 +14,7 @@ import {
 } from '../../../protocol/devices/effective-rights.ts'
 import { KEY_ONLY, OWNER, type Right } from '../../../protocol/devices/rights.ts'
 import { NodeRegistry } from '../../base/node-registry.ts'
+import { quoted } from '../../base/wording.ts'
 import { LOSS_MS } from '../warnings/problems.ts'
 import { type WarningNode, Warnings } from '../warnings/warnings.ts'
 import type { DeviceGate } from './device-gate.ts'
@@ -335,9 +336,4 @@ function explain(
 /** A project file gives each program the role APP@PROGRAM, and prunes rules that it lacks. */
 function isProgramRole(role: string): boolean {
   return role.includes('@')
-}
-
-/** Quotes a word for a shell, if needed. */
-export function quoted(word: string): string {
-  return /^[\w.@/:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }

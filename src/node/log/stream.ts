@@ -5,7 +5,7 @@ import { JSON_BYTES_MAX } from '../../../protocol/base/json-size.ts'
 import { parseForeignJson } from '../../../protocol/base/untrusted-json.ts'
 import { ELLIPSIS } from '../../../protocol/log/field-conversion.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
-import { Credentials } from '../../base/credentials.ts'
+import { credentialsOf } from '../../base/credentials.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import { removeHttpMachinery } from './foreign-errors.ts'
@@ -116,7 +116,7 @@ export function logSink(
     throw new UsageError(`level has to be one of ${levels}, not ${String(fallback)}`)
   }
 
-  const credentials = Credentials.of(lyre)
+  const credentials = credentialsOf(lyre)
   let isPaced = false
   let backpressure: StreamBackpressure | undefined
   const log = (line: Line) => {

@@ -15,7 +15,7 @@ import {
   TRUE,
 } from '../../../src/json-lines/command-schemas.ts'
 import { NODE_COMMANDS } from '../../../src/json-lines/commands.ts'
-import type { CallStep } from '../../shared/call-bridge.ts'
+import type { CallStep } from '../../shared/call-steps.ts'
 import { LOG_QUERY } from '../log/live-log.ts'
 import { OPERATION_COMMANDS } from '../operations/operations.ts'
 import { VIEW_QUERY } from '../view-models/view-query.ts'

@@ -19,7 +19,9 @@ import {
 } from '../../../src/libraries/services/index.ts'
 import { excessOf } from '../../../src/libraries/services/json-guard.ts'
 import type { Replies } from '../../../src/libraries/services/replies.ts'
-import { type BridgedCall, CallBridge, type CallStep } from '../../shared/call-bridge.ts'
+import { BridgeAnswers } from '../../shared/bridge-answers.ts'
+import { CallBridge } from '../../shared/call-bridge.ts'
+import type { BridgedCall, CallStep } from '../../shared/call-steps.ts'
 import { errorToData } from '../../shared/json-encoding.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
 import { TabDescription, type TabSchema } from './tab-description.ts'
@@ -48,7 +50,8 @@ export class TabNodeCalls {
     this.#lyre = lyre
     this.#clock = clock
     this.#description = new TabDescription(lyre)
-    this.#bridge = new CallBridge({
+    this.#bridge = new CallBridge((call) => send({ call }))
+    this.#bridge.answers = new BridgeAnswers({
       send: (call) => send({ call }),
       run: (call, signal, ended) => this.#callInTime(call, signal, ended),
     })

@@ -17,7 +17,7 @@ import { bytesOfContent, eventToJson, identityOf } from '../../../src/json-lines
 import { longText } from '../../../src/json-lines/json-writer.ts'
 import { pause } from '../../../src/libraries/kit.ts'
 import { EVENT_TYPES } from '../../../src/node/events/events.ts'
-import type { CallStep } from '../../shared/call-bridge.ts'
+import type { CallStep } from '../../shared/call-steps.ts'
 import { BEAT_MS, READ_ONLY, type TabLine } from '../../shared/tab-protocol.ts'
 import { SleepingHost } from './pausable-host.ts'
 import { TabNodeCalls } from './tab-node-calls.ts'
