@@ -101,11 +101,23 @@ t.test('the next person at a panel finds nothing of the one who has left', async
   const { peer } = await ada.next('enter', 'carol')
   ada.lyre.whisper(peer.uuid, 'your pay rise is through')
   await shows(page, 'Conversation', 'pay rise')
-  await page.getByRole('textbox', { name: 'Message' }).fill('/msg ada thank you')
+  await page.getByRole('textbox', { name: 'Message' }).pressSequentially('/msg ada thank you')
   await page.getByRole('button', { name: 'Leave the chat' }).click()
 
-  t.equal(await page.getByRole('textbox', { name: 'Your name' }).inputValue(), '')
+  const name = page.getByRole('textbox', { name: 'Your name' })
+  for (const keys of ['Control+z', 'Control+z', 'Control+Shift+z', 'Control+Shift+z']) {
+    await name.press(keys)
+    t.notMatch(await name.inputValue(), /\w/)
+  }
   await type(page, 'Your name', 'frank')
   await shows(page, 'Chat', 'as frank')
   t.equal(await page.getByRole('log').textContent(), '')
+
+  await t.test('the conversation goes at once, also without a connection', async (t) => {
+    await server.close()
+    await type(page, 'Message', 'anybody there?')
+    await page.getByRole('button', { name: 'Leave the chat' }).click()
+    await page.evaluate(() => new Promise(requestAnimationFrame))
+    t.equal(await page.getByRole('log').count(), 0)
+  })
 })

@@ -117,7 +117,7 @@ t.test('a key keeps the moment at which it expires, unless that is edited', asyn
   t.ok(expiresAt() - first > 3_000_000)
 })
 
-t.test('a value that has lost a conflict is shown until its key is written', async (t) => {
+t.test('a value that has lost a conflict is shown, and can be settled either way', async (t) => {
   const { server, open, beaconPort } = await openSite(t)
   const options = {
     keys: { pin: z.string().meta({ format: 'password' }), 'bib/*': z.string() },
@@ -129,19 +129,27 @@ t.test('a value that has lost a conflict is shown until its key is written', asy
     const map = await openMap(lyre, 'race', options)
     await map.set('bib/7', `${'x'.repeat(300)} says ${name}`)
     await map.set('pin', `secret of ${name}`)
+    await map.set('bib/8', `valid by ${name}`)
+    await map.set('bib/9', `valid by ${name}`)
+    if (name === 'finish') await Promise.all([map.delete('bib/8'), map.delete('bib/9')])
     await map.close()
     desks.push(lyre)
   }
   const [map] = await Promise.all(desks.map((lyre) => openMap(lyre, 'race', options)))
-  await eventually('they have met', async () => (await map.conflicts()).length === 2)
+  await eventually('they have met', async () => (await map.conflicts()).length === 4)
 
   const page = await open(server.url)
-  await page.getByRole('button', { name: 'Operate', exact: true }).click()
-  await page.getByRole('button', { name: /^Maps/ }).click()
-  await page.locator('summary', { hasText: 'race on' }).click()
-  await shows(page, 'Maps', /lost 2 changes.*says jury.*lost · jury/)
-  t.notMatch(await page.getByRole('list', { name: 'Lost changes' }).innerText(), 'secret of')
+  const button = (name) => page.getByRole('button', { name, exact: true })
+  await button('Conflicts').first().click()
+  await shows(page, 'Maps', /lost 4 changes.*lyre map get race --conflicts.*says jury.*lost · jury/)
+  await shows(page, 'Maps', /bib\/8 deletedhas won · finish/)
+  t.notMatch(await page.getByRole('list', { name: 'Conflicts' }).innerText(), 'secret of')
 
   await map.set('bib/7', 'disqualified')
-  await shows(page, 'Maps', 'lost 1 change.')
+  await shows(page, 'Maps', 'lost 3 changes.')
+  await button('Keep the change of bib/8 by finish').click()
+  await shows(page, 'Maps', /bib\/8 is deleted.*lost 2 changes/)
+  await button('Take the change of bib/9 by jury').click()
+  await shows(page, 'Maps', /bib\/9 is saved.*lost 1 change\./)
+  t.strictSame([map.get('bib/8'), map.get('bib/9')], [undefined, 'valid by jury'])
 })

@@ -45,14 +45,13 @@ t.test('a person runs a room on a small screen, with a keyboard', async (t) => {
     t.equal(await lock({}).isChecked(), false)
   })
 
-  await t.test('the failure clears when the value changes', async () => {
-    let isLocked = false
-    await eventually('it is cleared', async () => {
-      isLocked = !isLocked
-      live.set('locked', isLocked)
-      await lock({ checked: isLocked }).waitFor()
-      return (await page.getByText('Failed: the door is open').count()) === 0
-    })
+  await t.test('the failure stays when the value changes, until the next tap', async (t) => {
+    const failure = page.getByText('Failed: the door is open')
+    live.set('locked', true)
+    await lock({ checked: true }).waitFor()
+    t.ok(await failure.isVisible())
+    await lock({}).press('Space')
+    await failure.waitFor({ state: 'detached' })
   })
 
   await t.test('the text null is a text, and no missing value', async (t) => {

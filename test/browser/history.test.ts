@@ -42,7 +42,11 @@ t.test('staff see a month of an archive, and download it', async (t) => {
 
   await t.test('each number has a plot, in which a writer can be hidden', async (t) => {
     await shows(page, 'Plot of humidity', /by hours.*hall 41 to 70.*store/s)
-    await shows(page, 'What the archive has', /store: 20 entries.*silence 11 days/)
+    await shows(
+      page,
+      'What the archive has',
+      /store: 20 entries from Jun 01.*, 12:00:00.*silence 11 days/,
+    )
     await button(/^store/)
       .first()
       .click()

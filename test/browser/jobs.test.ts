@@ -20,6 +20,7 @@ async function openWarehouse(t, count, { failureCount = 1, ...options } = {}) {
   await work(lyre, picks, ({ bin }, { attempt }) => {
     if (attempt <= failureCount)
       throw new Error(bin % 4 === 0 ? `${MARKUP} is locked` : `bin ${bin} is empty`)
+    return { picked: bin }
   })
 
   const queue = useQueue(lyre, picks)
@@ -32,7 +33,7 @@ async function openWarehouse(t, count, { failureCount = 1, ...options } = {}) {
   const page = await open(server.url)
   await page.setViewportSize({ width: 360, height: 740 })
   const button = (name) => page.getByRole('button', { name, exact: true })
-  return { host, queue, page, button }
+  return { host, lyre, queue, page, button }
 }
 
 t.test('staff handle 84 failed jobs', async (t) => {
@@ -58,7 +59,7 @@ t.test('staff handle 84 failed jobs', async (t) => {
 
   await t.test('one is retried, and one is discarded after a question', async (t) => {
     await button('Retry 17').click()
-    await shows(page, 'Jobs', /83 failed.*Retried 1 job\./)
+    await shows(page, 'Jobs', /83 failed.*Retried 1 job\.The job 17 is done: .*picked.*17/s)
     await t.resolves(queue.result('17'))
 
     page.once('dialog', (dialog) => dialog.dismiss())
@@ -84,12 +85,18 @@ t.test('staff handle 84 failed jobs', async (t) => {
   })
 })
 
-t.test('a job that fails again is back in the table', async (t) => {
-  const { page, button } = await openWarehouse(t, 1, { failureCount: 2 })
-  await button('Failed jobs').click()
-  await button('Retry 1').click()
-  await t.resolves(shows(page, 'Jobs', 'attempt 2 on office'))
-})
+t.test(
+  'a job that fails again is back in the table, and its outcome outlives its host',
+  async (t) => {
+    const { lyre, page, button } = await openWarehouse(t, 1, { failureCount: 2 })
+    await button('Failed jobs').click()
+    await button('Retry 1').click()
+    await shows(page, 'Jobs', 'attempt 2 on office')
+    await lyre.stop()
+    const outcome = /picks on office.*Retried 1 job.*The job 1 .* has failed: bin 1 is empty/
+    await t.resolves(shows(page, 'Outcomes', outcome))
+  },
+)
 
 t.test('a page that only shows has the problem, and no jobs', async (t) => {
   const { page, button } = await openWarehouse(t, 2, { readOnly: true })

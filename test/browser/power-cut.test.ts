@@ -50,4 +50,15 @@ t.test('a machine that is off is named, with what to check', async (t) => {
     t.match(await page.getByRole('banner').textContent(), /pi-2 is missing.* · for \d+ s/)
     t.same(await barriersOf(page), [])
   })
+
+  await t.test('the outcome of the tap outlives the card, and then is no fault', async (t) => {
+    await shows(page, 'Outcomes', /\d\d:\d\d:\d\d · pi-2: light.*Nothing was switched/)
+    t.same(await barriersOf(page), [])
+
+    startChild(t, `${folder}/lamp.mjs`, args)
+    const outcome = page.locator('.control .outcome', { hasText: /answers now.*did not answer/ })
+    await outcome.getByRole('status').waitFor()
+    await outcome.getByRole('button', { name: 'Dismiss' }).click()
+    await outcome.waitFor({ state: 'detached' })
+  })
 })

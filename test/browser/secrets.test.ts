@@ -68,6 +68,13 @@ t.test('a page that may change a secret shows it only on request', async (t) => 
     t.same(await barriersOf(page), [])
   })
 
+  await t.test('a character that is typed and deleted does not empty it', async (t) => {
+    for (const key of ['x', 'Backspace', 'Enter']) await password.press(key)
+    await page.evaluate(() => new Promise(requestAnimationFrame))
+    t.notMatch(await page.getByRole('region', { name: 'Settings' }).innerText(), 'Saving')
+    t.equal(map.get('pin'), 'pin-new')
+  })
+
   await t.test('Show lifts the mask for half a minute', async (t) => {
     await page.clock.install()
     await button('Show Door PIN').click()

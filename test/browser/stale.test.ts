@@ -2,6 +2,7 @@
 
 import { writeFileSync } from 'node:fs'
 import t from 'tap'
+import { POST_PATH } from '../../web/shared/tab-protocol.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows, type } from '../support/browser.ts'
 import { startChild } from '../support/child.ts'
@@ -76,6 +77,21 @@ t.test('a reading of a node that does not answer never looks live', async (t) =>
     await failure.waitFor()
     sensor.kill('SIGCONT')
     await t.resolves(failure.waitFor({ state: 'detached' }))
+  })
+
+  await t.test('if requests hang while events arrive, the server is blamed', async (t) => {
+    await setting('enabled').waitFor()
+    await page.route(
+      (url) => url.pathname === POST_PATH,
+      () => {},
+    )
+    await type(page, 'limit', '56')
+    await shows(page, 'Settings', 'The server does not answer. Nothing was saved.')
+    await shows(page, 'What is wrong', 'No connection')
+    t.not(await colour(), liveColour)
+
+    await page.unrouteAll({ behavior: 'ignoreErrors' })
+    await setting('enabled').waitFor()
   })
 
   await t.test('no reading looks live without the server', async (t) => {

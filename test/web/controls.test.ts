@@ -4,7 +4,7 @@ import { mock } from 'node:test'
 import t from 'tap'
 import * as z from 'zod'
 import { NetworkError, typedValues } from '../../src/index.ts'
-import { CallError, defineService, serve } from '../../src/libraries/services/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { ControlCalls } from '../../web/page/controls/control-calls.ts'
 import { RecentControls } from '../../web/page/controls/recent-controls.ts'
 import { whyUnanswered } from '../../web/page/operations/call-failures.ts'
@@ -116,6 +116,8 @@ t.test('on a device, controls have the rights of a tab, and calls share a node',
   const calls = new PageCalls(host, new OwnCaller(host))
   for (const id of [1, 2])
     await simulation.runUntil(calls.invoke({ id, ...controls[0].target, args: [] }))
+  const open = calls.invoke({ id: 3, ...controls[1].target, args: [] })
+  await t.rejects(open, /this page lacks the right to call room.open/)
   await simulation.run(62_000)
   t.equal(enterCount, 1)
   t.same(host.peers(), [])
@@ -129,9 +131,16 @@ async function drag(values, error?: Error) {
     if (error) throw error
     return { step: 'result' }
   }
-  const calls = new ControlCalls(request, () => {})
+  let failure: string | undefined
+  const calls = new ControlCalls(
+    request,
+    () => {},
+    (report) => {
+      failure = report?.text
+    },
+  )
   await Promise.all(values.map((value) => calls.send({ service: 'room', method: 'set' }, [value])))
-  return [sent, calls.failure]
+  return [sent, failure]
 }
 
 t.test('only the latest input waits behind an open call', async (t) => {
@@ -198,29 +207,6 @@ t.test('a failed tap says that nothing was switched only if it was never sent', 
   t.equal(await simulation.runUntil(tap('hang')), 'pi-2 did not answer. Nothing was switched.')
 })
 
-t.test('a missing answer is shown until the machine is back, and a refusal stays', async (t) => {
-  for (const [error, staysAfterReturn] of [
-    [new CallError(UNSENT, 'not here'), false],
-    [new Error('jammed'), true],
-  ]) {
-    const calls = new ControlCalls(
-      () => Promise.reject(error),
-      () => {},
-    )
-    await calls.send({ service: 'room', method: 'set' }, [1])
-    const isShown = ([isHere, now]) => {
-      calls.handlePresence(isHere, now)
-      return calls.failure !== undefined
-    }
-    const moments = [
-      [true, 50_000],
-      [false, 100_000],
-      [true, 101_000],
-    ]
-    t.strictSame(moments.map(isShown), [true, true, staysAfterReturn])
-  }
-})
-
 t.test('without an answer, the page drops a waiting tap and notices a silent server', async (t) => {
   // Node.js 20 and 22 warn that these timers are experimental.
   catchWarnings(t)
@@ -228,9 +214,11 @@ t.test('without an answer, the page drops a waiting tap and notices a silent ser
   const pageState = { clockOffsetMs: 0, viewModel: { now: 0 } }
   const startBy = startDeadline(pageState)
   const replies = []
+  const failures = []
   const calls = new ControlCalls(
     () => new Promise((resolve) => replies.push(resolve)),
     () => {},
+    (report) => failures.push(report?.text),
   )
   const taps = [1, 2].map((value) => calls.send({ service: 'room', method: 'set' }, [value]))
   const overdue = [isOverdue(pageState, startBy)]
@@ -240,7 +228,7 @@ t.test('without an answer, the page drops a waiting tap and notices a silent ser
   overdue.push(isOverdue(pageState, startBy))
   mock.timers.reset()
   t.same(overdue, [false, true, false])
-  t.match(calls.failure, /was not sent/)
+  t.match(failures.at(-1), /was not sent/)
 
   replies[0]({ step: 'result' })
   await Promise.all(taps)
@@ -285,6 +273,7 @@ t.test('the last position of a drag waits for a slow device', async (t) => {
   const sent = []
   const calls = new ControlCalls(
     async ({ invoke }) => ({ step: 'result', count: sent.push(invoke) }),
+    () => {},
     () => {},
   )
   const moves = [1, 2].map((value) => calls.send({ startBy: 1 }, [value], () => 9))

@@ -1,8 +1,10 @@
 /** What a page reports when it cannot handle all failed jobs. */
 
 import t from 'tap'
+import { NetworkError } from '../../src/index.ts'
 import { CallError } from '../../src/libraries/services/index.ts'
 import { FailedJobList } from '../../web/page/jobs/failed-job-list.ts'
+import { Outcomes } from '../../web/page/outcomes.ts'
 import { queuesOf } from '../../web/shared/jobs.ts'
 import { UNSENT } from '../../web/shared/operations.ts'
 
@@ -18,10 +20,12 @@ async function discardAll(errorOf) {
     return { step: 'result' }
   }
   const pageState = { requestNow, change() {}, clockOffsetMs: 0 }
+  pageState.outcomes = new Outcomes(pageState)
   const list = new FailedJobList(pageState, { name: 'picks', uuid: 'A', node: 'office' })
   await list.refresh()
   await list.act('discard', list.jobs)
-  return { ...list.report, callCount, leftCount: list.jobs.length }
+  const { text, hasFailed } = pageState.outcomes.get(list.id)
+  return { text, hasFailed, callCount, leftCount: list.jobs.length }
 }
 
 t.test('a job that somebody else has handled stops none of the others', async (t) => {
@@ -39,6 +43,11 @@ t.test('a host that does not answer is not asked for each job', async (t) => {
   )
   t.strictSame([text, leftCount], ['Discarded only 5 of 20. 5: no answer from office', 15])
   t.ok(callCount < 10)
+})
+
+t.test('a lost connection is not blamed on the host', async (t) => {
+  const { text } = await discardAll((id) => id >= 5 && new NetworkError('the connection is gone'))
+  t.equal(text, 'Discarded only 5 of 20. 5: the connection is gone')
 })
 
 t.test("a program's own services are no queue, whatever their names", async (t) => {

@@ -4,7 +4,7 @@ import t from 'tap'
 import { z } from 'zod'
 import { readArguments, readField } from '../../protocol/descriptions/fields.ts'
 import { jsonSchemaOf } from '../../src/base/json-schema.ts'
-import { fill } from '../../web/page/fields/field-texts.ts'
+import { fill, withLabels } from '../../web/page/fields/field-texts.ts'
 import { jsonWordOf } from '../../web/page/fields/number-texts.ts'
 import { argumentFieldsOf, fillArguments } from '../../web/page/operations/described-arguments.ts'
 import { wholeList } from '../support/list-patterns.ts'
@@ -102,3 +102,23 @@ t.test(
     t.equal(fieldsOf('new', 'old'), undefined)
   },
 )
+
+t.test('a secret whose input was typed in and emptied again stays as it is', async (t) => {
+  const pin = { kind: 'string', isSecret: true }
+  const login = { kind: 'object', properties: [{ name: 'pin', field: pin }] }
+  t.equal(fill(pin, new Map([['', '']]), '1234').word, '"1234"')
+  t.equal(fill(login, new Map([['pin', '']]), { pin: '1234' }).word, '{"pin":"1234"}')
+  t.equal(fill({ kind: 'string' }, new Map([['', '']]), '1234').word, '""', 'unless it is shown')
+})
+
+t.test("a validator's message names each field by its label", async (t) => {
+  const properties = [
+    { name: 'to', field: { kind: 'string', title: 'Phone' } },
+    { name: 'the text', field: { kind: 'string' } },
+  ]
+  const message = 'value.to: too short; value.the text: missing; value: not today'
+  t.equal(
+    withLabels(message, 'value', { kind: 'object', properties }, 'Alarm'),
+    'Phone: too short; the text: missing; Alarm: not today',
+  )
+})

@@ -291,10 +291,33 @@ t.test('each value has the time of its age, also in a plot that is open', async 
   )
 })
 
+for (const pauseMs of [2_500, 12_000]) {
+  t.test(`a line keeps each reading from a pause of the server of ${pauseMs} ms`, async (t) => {
+    const { simulation, host, start, look, points } = await watch(t)
+    const bed = await start('bed', { level: 0 })
+    await simulation.run(1_000)
+    bed.set('level', 1)
+    await simulation.run(1_000)
+    const { now } = look()
+    simulation.pause(host, { by: 'stop' })
+    for (const level of [2, 3, 4, 5, 6]) {
+      await simulation.run(pauseMs / 5)
+      bed.set('level', level)
+    }
+    simulation.resume(host)
+    await simulation.run(30_000)
+    const readings = points('level', now).filter(([, number]) => number !== null)
+    t.same(
+      readings.map(([, number]) => number),
+      [0, 1, 2, 3, 4, 5, 6],
+    )
+    t.ok(Math.abs(readings[3][0] - (2 * pauseMs) / 5_000) <= 1, 'each has its own time')
+  })
+}
+
 for (const [by, ms] of [
   ['stop', 90_000],
   ['suspend', 90_000],
-  ['stop', 12_000],
 ]) {
   t.test(`lines have a gap while the server sleeps for ${ms} ms by ${by}`, async (t) => {
     const { simulation, host, start, look, points } = await watch(t)
@@ -631,7 +654,7 @@ t.test('the node of the server has a point for each of its own values', async (t
   t.same(rows(), [])
 })
 
-t.test('a short freeze of the server is a gap, and the values after it have points', async (t) => {
+t.test('a short freeze of the server is a gap only up to the first waiting value', async (t) => {
   const { simulation, host, start, look, points } = await watch(t)
   const bed = await start('bed', { level: 0 })
   const { now } = look()
@@ -642,12 +665,7 @@ t.test('a short freeze of the server is a gap, and the values after it have poin
     bed.set('level', level)
   }
   await simulation.run(1_000)
-  t.same(points('level', now).slice(1), [
-    [0, null],
-    [4, 4],
-    [5, 5],
-    [6, 6],
-  ])
+  t.same(points('level', now).slice(1), [[0, null], ...[1, 2, 3, 4, 5, 6].map((at) => [at, at])])
 })
 
 for (const downMs of [3_000, 60_000]) {

@@ -1,7 +1,7 @@
 // The chat: first a name, then the conversation.
 
 import type { VNode } from 'preact'
-import { useLayoutEffect, useRef } from 'preact/hooks'
+import { useRef } from 'preact/hooks'
 import type { ChatLine } from './chat-session.ts'
 import { Icon, IconButton, type PaneProps, Scroller } from './shared-components.tsx'
 import { clockTime, groupsOf, label } from './text-formatting.ts'
@@ -14,11 +14,6 @@ export function ChatPane(props: ChatProps): VNode {
   const { chat, firstRoom } = props
   const { lyre, partner, room } = chat
   const field = useRef<HTMLInputElement>(null)
-
-  // An unsent line must not stay for the next person, or become their name.
-  useLayoutEffect(() => {
-    if (lyre === undefined) field.current!.value = ''
-  }, [lyre])
 
   const submit = (event: Event): void => {
     event.preventDefault()
@@ -48,9 +43,7 @@ export function ChatPane(props: ChatProps): VNode {
           )}
         </h2>
         {lyre && <Rooms {...props} />}
-        {lyre && (
-          <IconButton name="close" title="Leave the chat" onClick={() => void lyre.stop()} />
-        )}
+        {lyre && <IconButton name="close" title="Leave the chat" onClick={() => chat.leave()} />}
       </div>
       {lyre ? (
         <Scroller name="Conversation" class="conversation">
@@ -72,7 +65,9 @@ export function ChatPane(props: ChatProps): VNode {
         </div>
       )}
       <form onSubmit={submit}>
+        {/* A new field has neither the unsent line of the last person, nor their steps to undo. */}
         <input
+          key={chat.leaveCount}
           ref={field}
           autocomplete="off"
           enterkeyhint="send"

@@ -40,6 +40,8 @@ export class ChatSession {
   unread = 0
   isJoining = false
   error = ''
+  /** How many people have left the chat in this tab. */
+  leaveCount = 0
   #count = 0
   readonly #update: () => void
 
@@ -65,6 +67,15 @@ export class ChatSession {
       this.#change({ error: (error as Error).message, isJoining: false })
     }
     clearTimeout(timer)
+  }
+
+  /**
+   * The next person at a shared panel must not find this conversation, even without a connection.
+   */
+  leave(): void {
+    void this.lyre?.removeAllListeners().stop()
+    const leaveCount = this.leaveCount + 1
+    this.#change({ lyre: undefined, partner: undefined, lines: [], unread: 0, leaveCount })
   }
 
   async enter(room: string): Promise<void> {
@@ -138,10 +149,7 @@ export class ChatSession {
       } else if (peer.groups.includes(this.room)) queueMicrotask(() => notice(peer, 'left'))
     })
     lyre.on('connection', ({ refusal = '' }) => this.#change({ error: refusal }))
-    // The next person at a shared panel must not find this conversation.
-    lyre.on('stop', () =>
-      this.#change({ lyre: undefined, partner: undefined, lines: [], unread: 0 }),
-    )
+    lyre.on('stop', () => this.leave())
   }
 
   #receive(peer: Peer, where: string, content: readonly Uint8Array[]): void {

@@ -16,9 +16,5 @@ export async function beginDownload(
   const ticket = await pageState.requestNow<string>(command)
   // The attribute `download` keeps the browser on this page even if the server refuses.
   Object.assign(document.createElement('a'), { href: DOWNLOAD_PATH + ticket, download: '' }).click()
-
-  const ended = pageState
-    .requestNow<DownloadEnd>({ downloadEnd: ticket })
-    .catch(({ message }: Error) => ({ isWhole: false, notes: [message], coverage: [] }))
-  return { ended }
+  return { ended: pageState.requestNow<DownloadEnd>({ downloadEnd: ticket }) }
 }

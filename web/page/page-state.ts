@@ -1,9 +1,11 @@
 // The UI state of the page, and the latest view model from the server.
 
+import { NetworkError } from '../../src/errors.ts'
 import { Connection } from '../client/connection.ts'
 import type { LogFilter } from '../shared/log.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 import type { PageFacts, ViewModel, ViewQuery } from '../shared/view-model.ts'
+import { Outcomes } from './outcomes.ts'
 import { Sparklines } from './overview/sparklines.ts'
 import { Plots } from './values/plots.ts'
 import { SortedTable } from './values/table.ts'
@@ -50,6 +52,7 @@ export class PageState {
   archive: { readonly feed: string; readonly node?: string | undefined } | undefined
   /** Its days, as in `2026-06-01..2026-06-30`. Undefined stands for this month. */
   days: string | undefined
+  readonly outcomes: Outcomes = new Outcomes(this)
   readonly table: SortedTable = new SortedTable()
   readonly plots: Plots = new Plots(this.table)
   readonly sparklines: Sparklines = new Sparklines()
@@ -139,7 +142,7 @@ export class PageState {
   requestNow<Result>(command: TabLine): Promise<Result> {
     return new Promise((resolve, reject) => {
       const fail = (): void =>
-        reject(new Error('the connection to the server is gone: try again when it is back'))
+        reject(new NetworkError('the connection to the server is gone: try again when it is back'))
       if (!this.isConnected) return fail()
       this.#waiting.add(fail)
       this.request<Result>(command)

@@ -9,6 +9,7 @@ import { Invite } from './invite-dialog.tsx'
 import { LazyPane } from './lazy-pane.tsx'
 import { NodesPane } from './nodes-pane.tsx'
 import { OperationsPane } from './operations/operations-pane.tsx'
+import { UnplacedOutcomes } from './outcome-view.tsx'
 import { OverviewPane } from './overview/overview-pane.tsx'
 import { type PageState, type Pane, SIDES, type Side, VIEWS, type View } from './page-state.ts'
 import { Icon, type PaneProps } from './shared-components.tsx'
@@ -76,6 +77,7 @@ export function Page({ pageState, chat }: Omit<PaneProps, 'viewModel'>): VNode {
         <EventsPane {...props} />
         {room !== null && <ChatPane {...props} firstRoom={room} />}
       </main>
+      <UnplacedOutcomes pageState={pageState} />
       <Switch {...props} place="bar" panes={panes} current={pane} />
     </>
   )

@@ -102,10 +102,12 @@ export function formatted(
   return [isNumber || unit || isFixed ? localized(digits) : digits, plain(unit)]
 }
 
-/** The time of day, with the date unless it is today. */
+/** The time of day, with the date unless it is today, and with the year unless it is this one. */
 export function dayTime(at: number): string {
   const date = new Date(at).toDateString()
-  return (date === new Date().toDateString() ? '' : `${date.slice(4, 10)}, `) + clockTime(at)
+  const today = new Date().toDateString()
+  if (date === today) return clockTime(at)
+  return `${date.slice(4, date.slice(11) === today.slice(11) ? 10 : undefined)}, ${clockTime(at)}`
 }
 
 /** The time since a run began: 13:07.412. */

@@ -30,10 +30,10 @@ export interface ChangedEntry extends MapEntry {
 }
 
 /** The reply to `{ mapConflicts: NAME }`. */
-export interface LostEntries {
+export interface Conflicts {
   readonly count: number
-  /** The first entries that have lost a conflict. A deletion has no value. */
-  readonly entries: readonly ChangedEntry[]
+  /** The first ones, each with its winner and its loser. A deletion has no value. */
+  readonly first: readonly Readonly<Record<'kept' | 'lost', ChangedEntry>>[]
 }
 
 /** The reply to a command that has failed. `code` is the `reason` of a MapError, or `timeout`. */

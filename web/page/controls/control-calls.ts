@@ -3,8 +3,9 @@
 import type { ControlValue } from '../../shared/controls.ts'
 import type { CallReply, Invocation } from '../../shared/operations.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
-import { whyUnanswered } from '../operations/call-failures.ts'
+import { absentOf, whyUnanswered } from '../operations/call-failures.ts'
 import { redrawWhenOverdue, START_MS } from '../operations/start-deadline.ts'
+import type { Report } from '../outcomes.ts'
 
 type Target = Pick<Invocation, 'node' | 'service' | 'method' | 'startBy'>
 type Arguments = readonly ControlValue[]
@@ -21,36 +22,27 @@ let lastId = 2 ** 30
 
 const DROPPED = 'Your last input was not sent, because the one before it had not finished.'
 
-/** A value that is set this close to the end of a call may come from the call itself. */
-const OWN_CHANGE_MS = 250
-/** Time to read that a machine did not answer, even if it is back at once. */
-const READING_MS = 10_000
-
 export class ControlCalls {
-  /** The name of the machine that gets the calls. */
-  machine = ''
-  /** Why the latest call has failed. */
-  failure: string | undefined
+  /** The node that gets the calls, and the name on its card. */
+  callee = { node: '', machine: '' }
   /** The id of the open call. */
   openId: number | undefined
   /** The input of the open call. */
   sent: Input | undefined
   #waiting: Input | undefined
-  /** When the last call ended, on the clock of `performance.now()`. */
-  #endedAt = 0
-  /** The text of the control's value. */
-  #value: string | undefined
-  /**
-   * Set if the failure is that the machine did not answer. `shownAt` is when it was first drawn.
-   */
-  #absence: { shownAt?: number } | undefined
   #dropTimer: ReturnType<typeof setTimeout> | undefined
   readonly #request: (command: TabLine) => Promise<CallReply>
   readonly #update: () => void
+  readonly #setFailure: (failure: Report | undefined) => void
 
-  constructor(request: (command: TabLine) => Promise<CallReply>, update: () => void) {
+  constructor(
+    request: (command: TabLine) => Promise<CallReply>,
+    update: () => void,
+    setFailure: (failure: Report | undefined) => void,
+  ) {
     this.#request = request
     this.#update = update
+    this.#setFailure = setFailure
   }
 
   /** Repeating the input of the open call, as a double tap does, makes no second call. */
@@ -74,22 +66,7 @@ export class ControlCalls {
     }
     this.sent = undefined
     this.openId = undefined
-    this.#endedAt = performance.now()
     this.#update()
-  }
-
-  /** A failure is outdated once the value has changed after it. */
-  handleValue(text: string, ageMs: number): void {
-    const isLater = performance.now() - ageMs > this.#endedAt + OWN_CHANGE_MS
-    if (text !== this.#value && isLater && this.sent === undefined) this.#setFailure(undefined)
-    this.#value = text
-  }
-
-  /** Call this for each drawing. A missing answer is outdated once the machine is back. */
-  handlePresence(isHere: boolean, now: number): void {
-    if (this.#absence === undefined) return
-    this.#absence.shownAt ??= now
-    if (isHere && now - this.#absence.shownAt >= READING_MS) this.#setFailure(undefined)
   }
 
   /** Ends the open call, and drops the input that waits. */
@@ -101,18 +78,12 @@ export class ControlCalls {
   }
 
   #fail(error: Error & { readonly reason?: string }): void {
-    const absence = whyUnanswered(error, this.machine)
+    const absent = absentOf(error, this.callee.node)
     // A control has only one argument.
     const reason = (error.reason ?? error.message).replaceAll('arguments[0]: ', '')
-    this.#setFailure(absence ?? `Failed: ${reason}`)
-    if (absence === undefined) return
-    this.#absence = {}
-    this.#dropWaiting()
-  }
-
-  #setFailure(text: string | undefined): void {
-    this.failure = text
-    this.#absence = undefined
+    const text = whyUnanswered(error, this.callee.machine) ?? `Failed: ${reason}`
+    this.#setFailure({ text, hasFailed: true, absent })
+    if (absent !== undefined) this.#dropWaiting()
   }
 
   #wait(input: Input): void {
@@ -120,8 +91,7 @@ export class ControlCalls {
     this.#dropTimer = setTimeout(() => {
       if (input.renew?.() !== undefined) return this.#wait(input)
       this.#dropWaiting()
-      this.#setFailure(DROPPED)
-      this.#update()
+      this.#setFailure({ text: DROPPED, hasFailed: true })
     }, START_MS)
   }
 

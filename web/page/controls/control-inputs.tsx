@@ -272,7 +272,9 @@ function Entry(props: InputProps & { readonly range: NumberInput | undefined }):
         inputMode={(min ?? -1) >= 0 ? 'decimal' : 'text'}
         onInput={({ currentTarget }) => {
           currentTarget.setCustomValidity('')
-          setTyped(currentTarget.value === untouched ? undefined : currentTarget.value)
+          // The field of a secret looks untouched when it is empty.
+          const isUntouched = currentTarget.value === (isSecret ? '' : untouched)
+          setTyped(isUntouched ? undefined : currentTarget.value)
         }}
       />
       <button type="submit">Set</button>

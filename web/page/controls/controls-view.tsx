@@ -5,6 +5,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { Control } from '../../shared/controls.ts'
 import { machineNameOf } from '../node-conditions.ts'
 import { isOverdue, startDeadline, UNREACHABLE } from '../operations/start-deadline.ts'
+import { OutcomePlace } from '../outcome-view.tsx'
 import { programKeysOf } from '../overview/program-keys.ts'
 import type { Program } from '../overview/programs.ts'
 import type { PageState } from '../page-state.ts'
@@ -26,7 +27,7 @@ export interface ControlsProps {
 type ControlProps = ControlsProps & { readonly control: Control }
 
 /**
- * By program and key. They outlive their cards, so that a look at another view loses no failure.
+ * By program and key. They outlive their cards, so that a look at another view loses no call.
  */
 const allCalls = new Map<string, Map<string, ControlCalls>>()
 
@@ -40,16 +41,23 @@ export function draw(place: Element, props: ControlsProps | undefined): void {
   render(controls, place)
 }
 
-function callsOf({ pageState, program, control }: ControlProps): ControlCalls {
+function idOf({ program, control }: ControlProps): string {
+  return `control ${program.key} ${control.key}`
+}
+
+function callsOf(props: ControlProps): ControlCalls {
+  const { pageState, program, control } = props
   const ofNode = allCalls.get(program.key) ?? new Map<string, ControlCalls>()
   const known = ofNode.get(control.key)
   if (known !== undefined) return known
 
   const present = new Set(programKeysOf(pageState.viewModel?.nodes ?? []).values())
   for (const key of allCalls.keys()) if (!present.has(key)) allCalls.delete(key)
+  const subject = `${machineNameOf(program.node)}: ${control.title}`
   const calls = new ControlCalls(
     (command) => pageState.request(command),
     () => pageState.change({}),
+    (failure) => pageState.outcomes.set(idOf(props), subject, failure),
   )
   allCalls.set(program.key, ofNode.set(control.key, calls))
   return calls
@@ -60,22 +68,13 @@ function ControlRow(props: ControlProps): VNode {
   const { node, target, key, title } = control
   const calls = callsOf(props)
   const row = program.rows.find((each) => each.key === key)
-  // A short list has a row for each item.
-  const rows = program.rows.filter((each) => each === row || each.key.startsWith(`${key}[`))
-  const setAt = Math.max(...rows.map((each) => each.setAt))
-  calls.handleValue(rows.map(({ text }) => text).join(), pageState.serverNow - setAt)
-  calls.handlePresence(
-    pageState.isConnected && program.node.condition === 'here',
-    performance.now(),
-  )
-  calls.machine = machineNameOf(program.node)
+  calls.callee = { node: program.node.name, machine: machineNameOf(program.node) }
 
   const isBusy = calls.openId !== undefined
   const isSlow = useIsSlow(calls.openId)
   const obstacle = obstacleOf(props)
   const startBy = calls.sent?.target.startBy
-  const failure =
-    startBy !== undefined && isOverdue(pageState, startBy) ? UNREACHABLE : calls.failure
+  const isUnreachable = startBy !== undefined && isOverdue(pageState, startBy)
 
   const renew = (): number | undefined =>
     control.input.kind === 'slider' && pageState.isConnected ? startDeadline(pageState) : undefined
@@ -111,7 +110,8 @@ function ControlRow(props: ControlProps): VNode {
           </button>
         )}
       </small>
-      {failure && <p role="alert">{plain(failure, 500)}</p>}
+      {isUnreachable && <p role="alert">{UNREACHABLE}</p>}
+      <OutcomePlace pageState={pageState} id={idOf(props)} />
     </div>
   )
 }

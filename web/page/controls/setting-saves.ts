@@ -1,5 +1,6 @@
 // The changes of one setting. They are saved one at a time, and only the latest of a control waits.
 
+import type { Field } from '../../../protocol/descriptions/fields.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import { replyWithin } from '../../client/reply-timeouts.ts'
 import type { ControlValue } from '../../shared/controls.ts'
@@ -7,10 +8,24 @@ import type { KeysCheck } from '../../shared/maps.ts'
 import { BEAT_MS } from '../../shared/tab-protocol.ts'
 import { failureOf, listNodes, type Outcome, refusalOf, write } from '../operations/map-saving.ts'
 import type { Setting } from '../operations/map-settings.ts'
-import { START_MS } from '../operations/start-deadline.ts'
+import { isOverdue, START_MS, startDeadline } from '../operations/start-deadline.ts'
+import { SERVER } from '../outcomes.ts'
+import type { PageState } from '../page-state.ts'
 
 /** How long a change can be undone. */
 const UNDO_MS = 60_000
+const LATE = new Error('the check is late')
+
+/** What one control changes. */
+export interface Part {
+  /** That of its outcome. */
+  readonly id: string
+  readonly property?: string
+  readonly title: string
+  readonly field: Field
+  /** What the control shows now. */
+  readonly value: unknown
+}
 
 export class SettingSaves {
   /** By the property that a control changes, or undefined for the whole value. */
@@ -18,11 +33,11 @@ export class SettingSaves {
   readonly #waiting = new Map<string | undefined, () => Promise<Outcome>>()
   /** For each control, its value before the changes that have followed each other closely. */
   readonly #formers = new Map<string | undefined, { value: unknown; readonly at: number }>()
-  readonly #update: () => void
+  readonly #pageState: PageState
   #isSaving = false
 
-  constructor(update: () => void) {
-    this.#update = update
+  constructor(pageState: PageState) {
+    this.#pageState = pageState
   }
 
   /** A result ends when somebody else changes the setting. */
@@ -40,37 +55,37 @@ export class SettingSaves {
     return isRecent && this.outcomeOf(property, version) ? value : undefined
   }
 
-  /** @param shown the value that the control shows now. */
   async send(
     copy: MapCopy,
     setting: Setting,
-    property: string | undefined,
-    { shown, value }: { readonly shown: unknown; readonly value: ControlValue },
+    { id, title, property, value: shown }: Part,
+    value: ControlValue,
   ): Promise<void> {
+    const { outcomes } = this.#pageState
     const former = this.formerOf(property, copy.get(setting.key)?.writtenAt)
     this.#formers.set(property, {
       value: former === undefined ? shown : former,
       at: performance.now(),
     })
-    this.#waiting.set(property, () => {
+    this.#waiting.set(property, async () => {
       const others = Object(valueIn(copy, setting))
-      return save(
-        copy,
-        setting.key,
-        property === undefined ? value : { ...others, [property]: value },
-      )
+      const whole = property === undefined ? value : { ...others, [property]: value }
+      const outcome = await save(this.#pageState, copy, setting, whole).catch(failureOf)
+      const isReported = outcome.kind === 'failed' && !this.#waiting.has(property)
+      if (isReported) outcomes.set(id, title, { ...outcome, hasFailed: true })
+      return outcome
     })
     this.#outcomes.set(property, { kind: 'waiting', text: 'Saving…' })
-    this.#update()
+    outcomes.dismiss(id)
     if (this.#isSaving) return
 
     this.#isSaving = true
     for (const [name, next] of this.#waiting) {
       this.#waiting.delete(name)
-      const outcome = await next().catch(failureOf)
+      const outcome = await next()
       const version = copy.get(setting.key)?.writtenAt
       if (!this.#waiting.has(name)) this.#outcomes.set(name, { ...outcome, version })
-      this.#update()
+      this.#pageState.change({})
     }
     this.#isSaving = false
   }
@@ -82,24 +97,41 @@ export function valueIn(copy: MapCopy, setting: Setting): unknown {
   return entry === undefined && copy.status?.isCaughtUp ? setting.default : entry?.value
 }
 
-async function save(copy: MapCopy, key: string, value: unknown): Promise<Outcome> {
+async function save(
+  pageState: PageState,
+  copy: MapCopy,
+  { key, field }: Setting,
+  value: unknown,
+): Promise<Outcome> {
   const { writtenAt: replaces = 0 } = copy.get(key) ?? {}
   const entry = { key, value, isBytes: false }
 
+  const startBy = startDeadline(pageState)
   const command = { mapCheck: copy.name, entries: [entry], timeoutMs: START_MS }
-  const asked = copy.ask<KeysCheck>(command, false)
-  // The check may wait behind others for a holder, so a late answer is no fault of the server.
-  const late = (): Error =>
-    new Error(`no answer from ${listNodes(copy.status?.holders ?? [])} has arrived. Try again.`)
   // Nothing is written yet, so a timeout leaves no doubt, and a late answer changes nothing.
-  const check = await replyWithin(asked, START_MS + BEAT_MS, late).catch(({ message }: Error) =>
-    Promise.reject(new Error(message)),
+  const asked = copy.ask<KeysCheck>(command, false)
+  const check = await replyWithin(asked, START_MS + BEAT_MS, () => LATE).catch(
+    (error: Error) => error,
   )
-  const refusal = refusalOf(check)
+  if (check instanceof Error) {
+    if (check.name === 'NetworkError' || isOverdue(pageState, startBy))
+      return {
+        kind: 'failed',
+        text: 'The server does not answer. Nothing was saved.',
+        absent: SERVER,
+      }
+    if (check !== LATE) return { kind: 'failed', text: `Not saved: ${check.message}` }
+    // The check may wait behind others for a holder, so a late answer is no fault of the server.
+    const holders = copy.status?.holders ?? []
+    const text = `Not saved: no answer from ${listNodes(holders)} has arrived. Try again.`
+    return { kind: 'failed', text, absent: holders.length === 1 ? holders[0] : undefined }
+  }
+
+  const refusal = refusalOf(check, field)
   if (refusal !== undefined) return refusal
   if (check.unknown.length > 0) {
     const text = `Not saved: ${listNodes(check.unknown)} could not check it. Try again, or use Maps in Operate.`
-    return { kind: 'failed', text }
+    return { kind: 'failed', text, absent: check.unknown[0] }
   }
   return await write(copy, { mapSet: copy.name, ...entry, keepsExpiry: true, replaces }, 'Saved')
 }

@@ -12,11 +12,12 @@ import { ShowSecret, useShownSecret } from '../fields/show-secret.tsx'
 import { groupBy } from '../group-by.ts'
 import { isQuiet } from '../node-conditions.ts'
 import { useCopy, useRefused } from '../operations/map-hooks.ts'
+import { OutcomePlace } from '../outcome-view.tsx'
 import { Icon, type PaneProps } from '../shared-components.tsx'
 import { formatted, label, plain } from '../text-formatting.ts'
 import { Input } from './control-inputs.tsx'
 import { presentSettings, RecentSettings, type ShownSetting } from './recent-settings.ts'
-import { SettingSaves, valueIn } from './setting-saves.ts'
+import { type Part, SettingSaves, valueIn } from './setting-saves.ts'
 
 /** How many settings are shown at first. */
 const SHORT_LIST = 12
@@ -28,7 +29,7 @@ export interface SettingsProps extends PaneProps {
   readonly overview: Overview
   /** What the user searches for, in lower case. */
   readonly wanted: string
-  readonly openMaps: () => void
+  readonly openMap: (map: string, key: string) => void
 }
 
 interface RowProps extends SettingsProps {
@@ -37,18 +38,10 @@ interface RowProps extends SettingsProps {
   readonly isRefused: boolean
 }
 
-/** What one control changes. */
-interface Part {
-  readonly property?: string
-  readonly title: string
-  readonly field: Field
-  readonly value: unknown
-}
-
 /** Whether the user of a phone has opened the settings. It outlives the view. */
 let isOpen = false
 const recent = new RecentSettings()
-/** They outlive their cards, so that a look at another view loses no failure. */
+/** They outlive their cards, so that a look at another view loses no change. */
 const allSaves = new Map<string, SettingSaves>()
 
 /** Draws the cards, or removes them if `props` is undefined. */
@@ -127,7 +120,7 @@ function MapCard(
         {settings.flatMap((setting) =>
           partsOf(setting, valueIn(copy, setting)).map((part) => (
             <Row
-              key={`${setting.key}*${part.property}`}
+              key={part.id}
               {...props}
               copy={copy}
               setting={setting}
@@ -143,11 +136,13 @@ function MapCard(
 }
 
 /** An object gets a control for each property, once it has a value to begin with. */
-function partsOf({ key, field }: ShownSetting, value: unknown): Part[] {
+function partsOf({ map, key, field }: ShownSetting, value: unknown): Part[] {
   const { title = key } = field
+  const id = `setting ${map}*${key}`
   if (field.kind !== 'object' || typeof value !== 'object' || value === null)
-    return [{ title, field, value }]
+    return [{ id, title, field, value }]
   return field.properties.map(({ name, field }) => ({
+    id: `${id}*${name}`,
     property: name,
     title: `${title}: ${field.title ?? name}`,
     field,
@@ -159,7 +154,7 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
   const { pageState, copy, setting, isRefused } = props
   const { property, title, field, value } = props.part
   const id = `${setting.map}*${setting.key}`
-  const saves = allSaves.get(id) ?? new SettingSaves(() => pageState.change({}))
+  const saves = allSaves.get(id) ?? new SettingSaves(pageState)
   allSaves.set(id, saves)
 
   const version = copy.get(setting.key)?.writtenAt
@@ -174,8 +169,8 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
   const { unit, description } = field
   const number = ['number', 'boolean'].includes(typeof value) ? Number(value) : undefined
   const isNumber = typeof value === 'number'
-  const send = (next: ControlValue): void =>
-    void saves.send(copy, setting, property, { shown: value, value: next })
+  const send = (next: ControlValue): void => void saves.send(copy, setting, props.part, next)
+  const openMaps = (): void => props.openMap(setting.map, setting.key)
 
   const former = isBusy || obstacle ? undefined : saves.formerOf(property, version)
   const canUndo = former !== undefined && JSON.stringify(former) !== JSON.stringify(value)
@@ -197,7 +192,7 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
             send={send}
           />
         ) : (
-          <button type="button" onClick={props.openMaps}>
+          <button type="button" onClick={openMaps}>
             {label(title)}: edit in Maps
           </button>
         )}
@@ -223,11 +218,11 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
           <ShowSecret title={label(title)} isShown={!isSecret} toggle={() => toggleSecret(id)} />
         )}
       </small>
-      {outcome?.kind === 'failed' && <p role="alert">{plain(outcome.text, 500)}</p>}
+      <OutcomePlace pageState={pageState} id={props.part.id} />
       {isRefused && (
         <p role="alert">
           A program does not allow this value, and ignores it.{' '}
-          <button type="button" class="link" onClick={props.openMaps}>
+          <button type="button" class="link" onClick={openMaps}>
             Edit in Maps
           </button>
         </p>

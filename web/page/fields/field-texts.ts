@@ -1,5 +1,6 @@
 // Converts between values and the texts of their inputs, and says in plain words what is wrong.
 
+import { formatPath } from '../../../protocol/base/plain-data.ts'
 import type { Choice, Field, NumberField } from '../../../protocol/descriptions/fields.ts'
 import { MASK } from '../../shared/secrets.ts'
 import { counted, localized, titleOf } from '../text-formatting.ts'
@@ -39,7 +40,11 @@ const ON_OFF: readonly Choice[] = [
 ]
 
 /** @param present fills the untouched inputs. Its properties stay as they are unless edited. */
-export function fill(field: Field, edits: Edits, present?: unknown): Filled {
+export function fill(field: Field, entries: Edits, present?: unknown): Filled {
+  // The input of a secret looks untouched when it is empty.
+  const edits = new Map(
+    [...entries].filter(([name, text]) => text !== '' || !partOf(field, name)?.isSecret),
+  )
   if (field.kind !== 'object') {
     const input = inputOf('', field, edits, present)
     if (isUnreadable(input)) return { field, inputs: [input], word: undefined }
@@ -65,6 +70,25 @@ export function fill(field: Field, edits: Edits, present?: unknown): Filled {
   if (entered.some(isUnreadable)) return { field, inputs, word: undefined }
   for (const { name, value } of entered) properties.set(name, value)
   return { field, inputs, word: JSON.stringify(Object.fromEntries(properties)) }
+}
+
+/** The field of a property, or the field itself if it is no object. */
+function partOf(field: Field, name: string): Field | undefined {
+  if (field.kind !== 'object') return field
+  return field.properties.find((property) => property.name === name)?.field
+}
+
+/**
+ * Names the places in a validator's message as the form does.
+ * @param root how the message calls the whole value, such as `arguments[0]`.
+ */
+export function withLabels(message: string, root: string, field: Field, name: string): string {
+  const properties = field.kind === 'object' ? field.properties : []
+  return properties.reduce(
+    (text, { name, field }) =>
+      text.replaceAll(`${root}${formatPath([name])}: `, () => `${field.title ?? name}: `),
+    message.replaceAll(`${root}: `, () => `${field.title ?? name}: `),
+  )
 }
 
 export function hasMistake({ inputs }: Filled): boolean {
@@ -99,7 +123,7 @@ export function formatValue(field: Field, value: unknown): string | undefined {
   if (value === null && field.isNullable) return 'None'
   if (field.kind === 'object') {
     const texts = [...propertiesOf(value)].map(([name, each]) => {
-      const inner = field.properties.find((property) => property.name === name)?.field
+      const inner = partOf(field, name)
       return `${inner?.title ?? name}: ${(inner && formatValue(inner, each)) ?? JSON.stringify(each)}`
     })
     return texts.join(', ') || undefined

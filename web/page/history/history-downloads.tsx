@@ -1,39 +1,51 @@
 // Downloads the chosen days of an archive, and says what the file has.
 
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
 import type { ArchiveRange } from '../../shared/feeds.ts'
 import type { Findings } from '../../shared/operations.ts'
 import { beginDownload } from '../download.ts'
+import { absentOf } from '../operations/call-failures.ts'
+import { OutcomePlace } from '../outcome-view.tsx'
+import type { Report } from '../outcomes.ts'
 import type { PageState } from '../page-state.ts'
 import { Icon } from '../shared-components.tsx'
-import { plain } from '../text-formatting.ts'
+import { dayTime, plain } from '../text-formatting.ts'
 
 const DOWNLOADING = 'Downloading…'
-
-type Outcome = Partial<Findings> & { readonly status: string }
+/** A time as an export writes it. One without an offset is in the zone of the browser. */
+const EXACT_TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:[\d.]+[+-]\d\d:\d\d)?/g
 
 export function Downloads(props: {
   readonly pageState: PageState
   readonly query: ArchiveRange
   /** The name of the file, without its extension. */
   readonly name: string
+  /** The name of the node that has the archive. */
+  readonly logger: string
 }): VNode {
-  const { pageState, query, name } = props
-  const [{ status, ...findings }, setOutcome] = useState<Outcome>({ status: '' })
+  const { pageState, query, name, logger } = props
+  const { outcomes } = pageState
+  const id = `archive ${logger} ${query.feed}`
 
   const download = async (extension: 'xlsx' | 'csv'): Promise<void> => {
     // Each export takes memory of the logger, and a long one invites further taps.
-    if (status === DOWNLOADING) return
-    setOutcome({ status: DOWNLOADING })
+    if (outcomes.get(id)?.text === DOWNLOADING) return
+    const file = `${name}.${extension}`
+    const report = (outcome: Report): void => outcomes.set(id, file, outcome)
+    report({ text: DOWNLOADING })
+
+    let failure = 'Nothing was downloaded:'
     try {
-      const feedExport = { ...query, file: `${name}.${extension}`, titles: true }
+      const feedExport = { ...query, file, titles: true }
       const { ended } = await beginDownload(pageState, { feedExport })
-      const { isWhole, ...found } = await ended
-      const result = found.notes.length === 0 ? 'Downloaded:' : 'Downloaded. Check the file:'
-      setOutcome({ status: isWhole ? result : 'The download has failed:', ...found })
+      failure = 'The download has failed:'
+      const { isWhole, ...findings } = await ended
+      const success = `Downloaded ${file}${findings.notes.length === 0 ? ':' : '. Check the file:'}`
+      const result = isWhole ? { text: success } : { text: failure, hasFailed: true }
+      report({ ...result, ...linesOf(findings), absent: isWhole ? undefined : logger })
     } catch (error) {
-      setOutcome({ status: 'Nothing was downloaded:', notes: [(error as Error).message] })
+      const notes = [(error as Error).message]
+      report({ text: failure, hasFailed: true, notes, absent: absentOf(error as Error, logger) })
     }
   }
 
@@ -46,26 +58,16 @@ export function Downloads(props: {
       <button type="button" onClick={() => download('csv')}>
         Download CSV
       </button>
-      <div role="status">
-        {status}
-        <FindingList {...findings} />
-      </div>
+      <OutcomePlace pageState={pageState} id={id} />
     </section>
   )
 }
 
-export function FindingList({ notes = [], coverage = [] }: Partial<Findings>): VNode | null {
-  if (notes.length + coverage.length === 0) return null
-  return (
-    <ul class="findings">
-      {notes.map((text) => (
-        <li key={text} class="warn">
-          {plain(text)}
-        </li>
-      ))}
-      {coverage.map((text) => (
-        <li key={text}>{plain(text)}</li>
-      ))}
-    </ul>
-  )
+/** The findings, with their times as the page writes them. */
+export function linesOf({ notes, coverage }: Findings): Record<'notes' | 'details', string[]> {
+  return { notes: notes.map(withDayTimes), details: coverage.map(withDayTimes) }
+}
+
+function withDayTimes(text: string): string {
+  return text.replace(EXACT_TIME, (time) => dayTime(Date.parse(time.replace(' ', 'T'))))
 }

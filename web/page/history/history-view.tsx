@@ -4,10 +4,11 @@
 import { render, type VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { ArchiveRange, ArchiveRow, History } from '../../shared/feeds.ts'
+import { Findings } from '../outcome-view.tsx'
 import type { PageState } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
 import { type DayRange, dayAt, isUpToMonth, mistakeOf, parseRange, timesOf } from './day-range.ts'
-import { Downloads, FindingList } from './history-downloads.tsx'
+import { Downloads, linesOf } from './history-downloads.tsx'
 import { HistoryPlot } from './history-plot.tsx'
 import { RangePicker } from './range-picker.tsx'
 
@@ -135,9 +136,14 @@ function Days(props: {
 
   return (
     <div class="scroll">
-      <Downloads key={name} pageState={pageState} query={query} name={name} />
+      <Downloads pageState={pageState} query={query} name={name} logger={archive.node} />
       {typeof answer === 'object' ? (
         <>
+          {answer.notes.length > 0 && (
+            <section class="covered" aria-label="What the archive lacks">
+              <Findings notes={linesOf(answer).notes} />
+            </section>
+          )}
           {answer.fields.map((field) => (
             <HistoryPlot
               key={field.name}
@@ -147,7 +153,7 @@ function Days(props: {
           ))}
           {answer.fields.length === 0 && <p class="empty">These days have no number to plot.</p>}
           <section class="covered" aria-label="What the archive has">
-            <FindingList {...answer} />
+            <Findings details={linesOf(answer).details} />
           </section>
         </>
       ) : (

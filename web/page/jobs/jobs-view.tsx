@@ -7,6 +7,7 @@ import { hasSecret, MASK } from '../../shared/secrets.ts'
 import { argumentFieldsOf } from '../operations/described-arguments.ts'
 import { Name, numberOf, Search, Tag } from '../operations/list-components.tsx'
 import type { CallerProps } from '../operations/operations-state.ts'
+import { OutcomePlace } from '../outcome-view.tsx'
 import { counted, label, plain } from '../text-formatting.ts'
 import { FailedJobList, type JobAction } from './failed-job-list.ts'
 import { failureOfQueue } from './queue-problems.ts'
@@ -24,7 +25,7 @@ interface TableProps extends QueueProps {
   readonly jobs: readonly FailedJob[]
 }
 
-/** By host and name. They outlive the view, so that a look at another one loses no result. */
+/** By host and name. They outlive the view, so that a look at another one loses no list. */
 const lists = new Map<string, FailedJobList>()
 
 /** Draws the queues into an element, or removes them if there are no props. */
@@ -63,14 +64,14 @@ function Queue(props: QueueProps): VNode {
   }, [isWanted, problem])
 
   // A job that fails again at once leaves the problem as it was.
+  const outcome = pageState.outcomes.get(list.id)
   useEffect(() => {
-    if (!isWanted || list.isActing || list.report.text === '') return undefined
+    if (!isWanted || list.isActing || outcome === undefined) return undefined
     const timer = setTimeout(() => list.refresh(), RECHECK_MS)
     return () => clearTimeout(timer)
-  }, [isWanted, list.report])
+  }, [isWanted, outcome])
 
   const jobs = (problem && list.jobs) || []
-  const { text, hasFailed } = list.report
   return (
     <li class={problem && 'bad'}>
       <div class="spread">
@@ -94,9 +95,7 @@ function Queue(props: QueueProps): VNode {
           </button>
         </div>
       )}
-      <p role="status" class={hasFailed ? 'failure' : ''}>
-        {plain(text)}
-      </p>
+      <OutcomePlace pageState={pageState} id={list.id} />
       {jobs.length > 0 && <JobTable {...props} list={list} jobs={jobs} />}
     </li>
   )

@@ -2,6 +2,7 @@
 
 import type { CallError } from '../../../src/libraries/services/errors.ts'
 import { UNANSWERED, UNSENT } from '../../shared/operations.ts'
+import { SERVER } from '../outcomes.ts'
 import { label } from '../text-formatting.ts'
 
 /**
@@ -19,4 +20,13 @@ export function whyUnanswered(error: Error, machine: string): string | undefined
   if ((name as string) === 'NetworkError')
     return `The connection to the server was lost. ${who} may have acted or not.`
   return undefined
+}
+
+/**
+ * Whose absence has caused an error: that of the server, or else that of the node that was asked.
+ * Undefined if the node has answered.
+ */
+export function absentOf(error: Error, node: string): string | undefined {
+  if (error.name === 'NetworkError') return SERVER
+  return whyUnanswered(error, node) === undefined ? undefined : node
 }

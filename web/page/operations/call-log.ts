@@ -1,7 +1,9 @@
 // The calls of this tab, and the progress of each.
 
+import type { Field } from '../../../protocol/descriptions/fields.ts'
 import type { CallError } from '../../../src/libraries/services/errors.ts'
 import type { CallReply, Invocation, ShownValue } from '../../shared/operations.ts'
+import { withLabels } from '../fields/field-texts.ts'
 import type { PageState } from '../page-state.ts'
 import { whyUnanswered } from './call-failures.ts'
 import type { CallForm, CallRequest } from './call-form.ts'
@@ -68,7 +70,7 @@ export class CallLog {
     return JSON.stringify(request) === this.#last.json ? this.#last.doubts : []
   }
 
-  async call({ request, shownArgs, node }: CallForm): Promise<void> {
+  async call({ request, shownArgs, node, described }: CallForm): Promise<void> {
     if (this.isBusyWith(request)) return
     const id = ++this.#count
     const startBy = startDeadline(this.#pageState)
@@ -99,7 +101,8 @@ export class CallLog {
         this.calls = this.calls.filter((each) => each !== call)
       } else await this.#follow(call, reply)
     } catch (error) {
-      if (isOpen(call)) Object.assign(call, failureOf(error as Error, call))
+      if (isOpen(call))
+        Object.assign(call, failureOf(error as Error, call, described?.fields ?? []))
     }
     stopTimer()
     this.#update()
@@ -133,11 +136,19 @@ export class CallLog {
 }
 
 /** Reads names and not classes, because the errors come from another script. */
-function failureOf(error: Error, { nodeName }: LoggedCall): Pick<LoggedCall, 'state' | 'error'> {
+function failureOf(
+  error: Error,
+  { nodeName }: LoggedCall,
+  fields: readonly Field[],
+): Pick<LoggedCall, 'state' | 'error'> {
   if (error.name === 'NetworkError') return { state: 'lost' }
   const absence = whyUnanswered(error, nodeName ?? 'The node')
   if (absence !== undefined) return { state: 'failed', error: absence }
   if (error.name !== 'CallError') return { state: 'failed', error: error.message }
-  const { code, reason } = error as CallError
+  const { code } = error as CallError
+  const reason = fields.reduce(
+    (text, field, index) => withLabels(text, `arguments[${index}]`, field, `Argument ${index + 1}`),
+    (error as CallError).reason,
+  )
   return { state: 'failed', error: code === 'failed' ? reason : `${reason} (${code})` }
 }

@@ -1,4 +1,4 @@
-// Loads the form for calls and the tables of jobs, which a first visit does not need.
+// Loads the form for calls, the tables of jobs and the offers, which a first visit does not need.
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
@@ -8,7 +8,9 @@ import type * as script from './services.tsx'
 
 let view: typeof script | undefined
 
-export function CallerLoader(props: CallerProps & { readonly part: 'draw' | 'drawJobs' }): VNode {
+export function CallerLoader(
+  props: CallerProps & { readonly part: 'draw' | 'drawJobs' | 'drawOffers' },
+): VNode {
   const place = useRef<HTMLDivElement>(null)
   const [hasFailed, setFailed] = useState(false)
   const fetchView = async (): Promise<void> => {

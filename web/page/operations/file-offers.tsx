@@ -1,73 +1,59 @@
-// The offers of files, their members, and their downloads.
+// The offers of files, their members, and their downloads. It is a part of the script for calls.
 
-import type { VNode } from 'preact'
+import { render, type VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type {
   MemberRow,
-  MemberState,
   OfferFiles,
   OfferKey,
   OfferMembers,
   OfferRow,
 } from '../../shared/operations.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
-import type { FailedUpdate, ViewModel } from '../../shared/view-model.ts'
+import type { FailedUpdate } from '../../shared/view-model.ts'
 import { beginDownload } from '../download.ts'
-import { groupBy } from '../group-by.ts'
+import { OutcomePlace } from '../outcome-view.tsx'
 import type { PageState } from '../page-state.ts'
 import { Icon, type PaneProps } from '../shared-components.tsx'
 import { counted, label, plain } from '../text-formatting.ts'
-import { Name, numberOf, Rows, Search, sizeOf, Tag, type Trouble } from './list-components.tsx'
-import { operatorOf } from './operations-state.ts'
+import { absentOf } from './call-failures.ts'
+import { Name, numberOf, Rows, Search, sizeOf, Tag } from './list-components.tsx'
+import { STATES, troubleOfOffer, troubleOfState, withdrawnOf } from './offer-troubles.ts'
+import { type CallerProps, rowsOf } from './operations-state.ts'
 
 /** A longer list of files gets a search field. */
 const SHORT_LIST = 10
 /** A second tap within this time begins no second download. */
 const DOUBLE_TAP_MS = 1_500
-const STATES: Readonly<Record<MemberState, readonly [words: string, kind?: Trouble | 'good']>> = {
-  failed: ['failed', 'bad'],
-  full: ['with a full disk', 'bad'],
-  behind: ['behind', 'warn'],
-  fetching: ['fetching'],
-  trying: ['on trial'],
-  done: ['up to date', 'good'],
+
+type OfferProps = CallerProps & { readonly row: OfferRow }
+
+/** Draws the offers into an element, or removes them if there are no props. */
+export function drawOffers(element: Element, props: CallerProps | undefined): void {
+  render(props && <Offers {...props} />, element)
 }
 
-type OfferProps = PaneProps & { readonly row: OfferRow }
-
-export function troubleOfOffer({ counts }: OfferRow): Trouble {
-  return troubleOfState(counts[0]?.[0] ?? 'done')
-}
-
-function troubleOfState(state: MemberState): Trouble {
-  const [, kind] = STATES[state]
-  return kind === 'good' ? undefined : kind
-}
-
-export function Offers({
-  rows,
-  ...props
-}: PaneProps & { readonly rows: readonly OfferRow[] }): VNode {
+function Offers(props: CallerProps): VNode {
+  const rows = rowsOf(props.operator.overview?.offers)
   const textOf = ({ name, from, group }: OfferRow): string => `${name} ${from} ${group}`
   return (
-    <Rows rows={rows} find="Find an offer" textOf={textOf} troubleOf={troubleOfOffer}>
-      {(row) => <Offer key={textOf(row)} {...props} row={row} />}
-    </Rows>
+    <>
+      <ul class="cards">
+        {withdrawnOf(props.viewModel, rows).map((failures) => (
+          <WithdrawnOffer key={failures[0]?.id} {...props} failures={failures} />
+        ))}
+      </ul>
+      {rows.length > 0 && (
+        <Rows rows={rows} find="Find an offer" textOf={textOf} troubleOf={troubleOfOffer}>
+          {(row) => <Offer key={textOf(row)} {...props} row={row} />}
+        </Rows>
+      )}
+    </>
   )
 }
 
-/** The failed updates whose version no node offers any more, grouped by version. */
-export function withdrawnOf(
-  { failedUpdates = [] }: ViewModel,
-  offers: readonly OfferRow[],
-): FailedUpdate[][] {
-  const versions = groupBy(failedUpdates, ({ id }) => id)
-  for (const { id } of offers) versions.delete(id)
-  return [...versions.values()]
-}
-
 /** A version that has failed, and whose publisher has left. */
-export function WithdrawnOffer(
+function WithdrawnOffer(
   props: Pick<PaneProps, 'viewModel'> & { readonly failures: readonly FailedUpdate[] },
 ): VNode {
   const { viewModel, failures } = props
@@ -155,28 +141,35 @@ function useReply<Reply>(
   return reply
 }
 
+function idOf({ name, from }: OfferProps['row']): string {
+  return `offer ${from} ${name}`
+}
+
 function Files({ pageState, viewModel, row }: OfferProps): VNode {
   const offer = keyOf(row)
   const [search, setSearch] = useState('')
   const [attempt, setAttempt] = useState(0)
-  const [problem, setProblem] = useState('')
   const [begun] = useState(new Set<string | undefined>())
   const listed = useReply<OfferFiles>(pageState, { offerFiles: offer, search }, attempt)
 
   const download = async (file?: string): Promise<void> => {
     if (begun.has(file)) return
     begun.add(file)
-    setProblem('')
-
-    try {
-      const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
-      const { ended } = await beginDownload(pageState, { download: offer, file, timeZone })
-      void ended.then(({ isWhole, notes }) => {
-        if (!isWhole) setProblem(`${file ?? row.name} has failed: ${notes.join('; ')}`)
+    pageState.outcomes.dismiss(idOf(row))
+    const fail = (reason: string, absent: string | undefined): void => {
+      const text = `${file ?? row.name} has failed: ${reason}`
+      pageState.outcomes.set(idOf(row), `${row.name} from ${row.from}`, {
+        text,
+        hasFailed: true,
+        absent,
       })
-    } catch (error) {
-      setProblem((error as Error).message)
     }
+    const handleError = (error: Error): void => fail(error.message, absentOf(error, row.from))
+
+    const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
+    await beginDownload(pageState, { download: offer, file, timeZone }).then(({ ended }) => {
+      ended.then(({ isWhole, notes }) => isWhole || fail(notes.join('; '), row.from), handleError)
+    }, handleError)
     setTimeout(() => begun.delete(file), DOUBLE_TAP_MS)
   }
 
@@ -211,9 +204,7 @@ function Files({ pageState, viewModel, row }: OfferProps): VNode {
         </p>
       )}
       {row.files > SHORT_LIST && <Search name="Find a file" value={search} onInput={setSearch} />}
-      <p role="alert" class="failure sentence">
-        {plain(problem)}
-      </p>
+      <OutcomePlace pageState={pageState} id={idOf(row)} />
       <ul class="files" tabIndex={viewModel.canAct ? undefined : 0}>
         {listed.files.map(({ name, bytes }) => (
           <li key={name}>
@@ -240,8 +231,8 @@ function Files({ pageState, viewModel, row }: OfferProps): VNode {
   )
 }
 
-function Members({ pageState, row }: OfferProps): VNode | null {
-  const { answerCount } = operatorOf(pageState)
+function Members({ pageState, operator, row }: OfferProps): VNode | null {
+  const { answerCount } = operator
   const members = useReply<OfferMembers>(pageState, { offerMembers: keyOf(row) }, answerCount)
   if (members === undefined || members instanceof Error) return null
   return <MemberList members={members} />

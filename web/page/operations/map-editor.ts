@@ -221,7 +221,7 @@ async function saveChange(
     { mapCheck: copy.name, entries: [entry], withKeys: true },
     false,
   )
-  const refusal = refusalOf(check)
+  const refusal = refusalOf(check, settings.get(key)?.field)
   if (refusal !== undefined) return refusal
 
   const isExplained = filled !== undefined && hasMistake(filled)

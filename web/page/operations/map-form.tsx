@@ -14,6 +14,8 @@ interface FormProps {
   readonly settings: DeclaredSettings
   /** Whether the form stands in the row of its key, and not below the list. */
   readonly isInRow?: boolean
+  /** Whether a tab lacks the right to write the key. */
+  readonly isForbidden: boolean
 }
 
 export function EntryForm(props: FormProps): VNode {
@@ -41,6 +43,7 @@ export function EntryForm(props: FormProps): VNode {
   return (
     <form ref={form} class="entry-form" onSubmit={save}>
       <Fields {...props} hasFailed={hasFailed} />
+      {props.isForbidden && <p>This page lacks the right to write this key.</p>}
       {others.map(({ key, outcome }) => (
         <p key={key} role="alert" class={isFailure(outcome) ? 'failure' : ''}>
           {plain(`${props.settings.titleOf(key)}: ${outcome.text}`)}
@@ -53,7 +56,7 @@ export function EntryForm(props: FormProps): VNode {
         <button
           type="submit"
           class="primary"
-          disabled={draft.key === '' || (!filled && draft.text === '')}
+          disabled={props.isForbidden || draft.key === '' || (!filled && draft.text === '')}
         >
           {outcome?.kind === 'doubt' ? 'Save anyway' : 'Save'}
         </button>

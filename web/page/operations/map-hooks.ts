@@ -2,7 +2,7 @@
 
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { MapCopy } from '../../client/map-replica.ts'
-import type { KeysCheck, LostEntries } from '../../shared/maps.ts'
+import type { Conflicts, KeysCheck } from '../../shared/maps.ts'
 import type { PageState } from '../page-state.ts'
 
 /** A deploy can change the rules of a holder, and the page cannot see that in its name. */
@@ -57,17 +57,26 @@ export function useRefused(copy: MapCopy, declared: readonly string[]): readonly
 }
 
 /**
- * The entries that have lost a conflict. A holder can keep a new one without a change of the map.
+ * A holder can keep a new conflict without a change of the map.
+ * @param round a change of it asks again at once.
  */
-export function useLosers(copy: MapCopy): LostEntries {
-  const [losers, setLosers] = useState<LostEntries>({ count: 0, entries: [] })
-  const versions = losers.entries.map(({ key }) => copy.get(key)?.writtenAt)
-  const ask = () => copy.ask<LostEntries>({ mapConflicts: copy.name }, true).catch(() => losers)
+export function useConflicts(copy: MapCopy, round: unknown): Conflicts {
+  const [conflicts, setConflicts] = useState<Conflicts>({ count: 0, first: [] })
+  const versions = conflicts.first.map(({ lost }) => copy.get(lost.key)?.writtenAt)
+  const ask = () => copy.ask<Conflicts>({ mapConflicts: copy.name }, true).catch(() => conflicts)
   useEffect(
-    () => poll(ask, setLosers, LOSERS_MS),
-    [copy, versions.join(), copy.status?.holders.join()],
+    () => poll(ask, setConflicts, LOSERS_MS),
+    [copy, round, versions.join(), copy.status?.holders.join()],
   )
-  return losers
+  return conflicts
+}
+
+/** Those of the keys that a tab lacks the right to write. */
+export function useForbidden(copy: MapCopy, keys: readonly string[]): readonly string[] {
+  const [forbidden, setForbidden] = useState<readonly string[]>([])
+  const ask = () => copy.ask<string[]>({ mapForbidden: copy.name, keys }, true).catch(() => [])
+  useEffect(() => poll(ask, setForbidden, RECHECK_MS), [copy, JSON.stringify(keys)])
+  return forbidden
 }
 
 /**

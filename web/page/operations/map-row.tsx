@@ -12,8 +12,8 @@ import type { DeclaredSettings } from './map-settings.ts'
 
 const SHOWN_LENGTH_MAX = 200
 
-interface RowProps {
-  readonly row: Row
+/** What all rows of a map share. */
+export interface RowSurroundings {
   readonly settings: DeclaredSettings
   readonly actions: Editor | undefined
   /** The keys whose values a holder ignores. */
@@ -21,14 +21,20 @@ interface RowProps {
   /** The key whose secrets are shown. */
   readonly shownKey: string | undefined
   readonly toggleSecret: (key: string) => void
+}
+
+interface RowProps extends RowSurroundings {
+  readonly row: Row
   readonly isStranded?: boolean
-  /** Whether the entry has lost a conflict. Its value is shown whole, because no form has it. */
-  readonly isLost?: boolean
+  /** Whether a tab lacks the right to write the key. */
+  readonly isForbidden?: boolean
+  /** For an entry of a conflict. Its value is shown whole, because no form has it. */
+  readonly side?: 'kept' | 'lost'
   readonly children?: ComponentChildren
 }
 
 export function MapRow(props: RowProps): VNode {
-  const { row, settings, actions, isStranded, isLost } = props
+  const { row, settings, actions, isStranded, isForbidden, side } = props
   const { key, value, writer, writtenAt = 0, expiresInMs } = row
   const title = settings.titleOf(key)
   const name = title === key ? label(key) : `${label(key)}: ${label(title)}`
@@ -41,10 +47,11 @@ export function MapRow(props: RowProps): VNode {
           <Name of={title} />
         </b>{' '}
         {value !== undefined && <Value {...props} />}
-        {value === undefined && isLost && 'deleted'}
+        {value === undefined && side && 'deleted'}
         <p>
           {isStranded && <span class="failure">stranded · </span>}
-          {isLost && <span class="failure">lost · </span>}
+          {side === 'kept' && 'has won · '}
+          {side === 'lost' && <span class="failure">lost · </span>}
           {title !== key && (
             <>
               <Name of={key} /> ·{' '}
@@ -57,6 +64,7 @@ export function MapRow(props: RowProps): VNode {
               <Name of={writer} /> · {dayTime(writtenAt)}
             </>
           )}
+          {actions && isForbidden && ' · this page lacks the right to write it'}
           {expiresInMs !== undefined && ` · expires in ${formatCompactAge(expiresInMs)}`}
         </p>
       </div>
@@ -69,13 +77,23 @@ export function MapRow(props: RowProps): VNode {
               toggle={() => props.toggleSecret(key)}
             />
           )}
-          {!isLost && (
-            <button type="button" aria-label={`Change ${name}`} onClick={() => actions.take(row)}>
+          {!side && (
+            <button
+              type="button"
+              aria-label={`Change ${name}`}
+              disabled={isForbidden}
+              onClick={() => actions.take(row)}
+            >
               Change
             </button>
           )}
-          {writer !== undefined && !isLost && (
-            <button type="button" aria-label={`Delete ${name}`} onClick={() => actions.remove(key)}>
+          {writer !== undefined && !side && (
+            <button
+              type="button"
+              aria-label={`Delete ${name}`}
+              disabled={isForbidden}
+              onClick={() => actions.remove(key)}
+            >
               Delete
             </button>
           )}
@@ -86,11 +104,11 @@ export function MapRow(props: RowProps): VNode {
   )
 }
 
-function Value({ row: { key, value, writer }, settings, refused, isLost }: RowProps): VNode {
+function Value({ row: { key, value, writer }, settings, refused, side }: RowProps): VNode {
   const field = settings.get(key)?.field ?? { kind: 'other' }
   const words = formatValue(field, value) ?? (hasSecret(field) ? MASK : undefined)
   const json = value instanceof Uint8Array ? counted(value.length, 'byte') : textOf(value)
-  const text = <bdi>{plain(words ?? json, isLost ? Infinity : SHOWN_LENGTH_MAX)}</bdi>
+  const text = <bdi>{plain(words ?? json, side ? Infinity : SHOWN_LENGTH_MAX)}</bdi>
   const isInvalid =
     writer !== undefined && (refused.includes(key) || hasMistake(fill(field, new Map(), value)))
   return (

@@ -1,11 +1,14 @@
 // Checks and writes the changes that a user makes to a map, and reports how they went.
 
+import type { Field } from '../../../protocol/descriptions/fields.ts'
 import { formatCompactAge } from '../../../src/base/durations.ts'
 import { MapTimeoutError } from '../../../src/libraries/maps/errors.ts'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
+import { withLabels } from '../fields/field-texts.ts'
+import { SERVER } from '../outcomes.ts'
 import { counted } from '../text-formatting.ts'
 
 /** How long the page waits until all present holders have saved a change. */
@@ -18,14 +21,16 @@ const CONFIRM_MS = 10_000
 export interface Outcome {
   readonly kind: 'waiting' | 'done' | 'doubt' | 'failed'
   readonly text: string
+  /** The node, or the server, whose absence has caused a failure. */
+  readonly absent?: string | undefined
 }
 
 /** Why present programs refuse a value. Stored, it would put their defaults into effect. */
-export function refusalOf({ refusals }: KeysCheck): Outcome | undefined {
+export function refusalOf({ refusals }: KeysCheck, field: Field | undefined): Outcome | undefined {
   const [first] = refusals
   if (first === undefined) return undefined
 
-  const reason = first.reason
+  const reason = (field ? withLabels(first.reason, 'value', field, first.key) : first.reason)
     .replace(`the value of ${first.key} is invalid: `, '')
     .replace(/Invalid string: must match pattern .*/, 'it does not have the right format')
     .replace(/\.$/, '')
@@ -59,9 +64,10 @@ export async function awaitHolders(copy: MapCopy, done: string): Promise<Outcome
 
 export function failureOf(error: Error): Outcome {
   // Compares the name, because this bundle has its own copy of the class NetworkError.
-  const isOpen = error.name === 'NetworkError' || error instanceof MapTimeoutError
+  const absent = error.name === 'NetworkError' ? SERVER : undefined
+  const isOpen = absent !== undefined || error instanceof MapTimeoutError
   const result = isOpen ? 'The change may have been saved or not' : 'Not saved'
-  return { kind: 'failed', text: `${result}: ${error.message}` }
+  return { kind: 'failed', text: `${result}: ${error.message}`, absent }
 }
 
 /**

@@ -3,17 +3,19 @@
 
 import { render, type VNode } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import { quoted } from '../../../src/base/wording.ts'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
-import { entryOf, type MapCopy } from '../../client/map-replica.ts'
+import type { MapCopy } from '../../client/map-replica.ts'
 import { hasSecret } from '../../shared/secrets.ts'
 import { formatValue } from '../fields/field-texts.ts'
 import { useShownSecret } from '../fields/show-secret.tsx'
 import type { PageState } from '../page-state.ts'
 import { counted, inOrder, plain } from '../text-formatting.ts'
 import { numberOf, Search } from './list-components.tsx'
+import { ConflictList } from './map-conflicts.tsx'
 import { type Row, textOf, useEditor } from './map-editor.ts'
 import { EntryForm } from './map-form.tsx'
-import { useCopy, useLosers, useRefused } from './map-hooks.ts'
+import { useCopy, useForbidden, useRefused } from './map-hooks.ts'
 import { MapRow } from './map-row.tsx'
 import { type Declarations, DeclaredSettings } from './map-settings.ts'
 
@@ -25,6 +27,8 @@ interface ViewProps extends Declarations {
   readonly name: string
   readonly pageState: PageState
   readonly canAct: boolean
+  /** The key at which the view opens. */
+  readonly firstKey: string | undefined
 }
 
 /** Draws the view into an element, or removes it if there are no props. */
@@ -52,12 +56,12 @@ function useStranded(copy: MapCopy): readonly MapEntry[] {
   return entries
 }
 
-function OpenMap({ name, pageState, canAct, descriptions, secrets }: ViewProps): VNode {
+function OpenMap(props: ViewProps): VNode {
+  const { name, pageState, canAct, firstKey, descriptions, secrets } = props
   const { copy, version, error } = useCopy(pageState, name)
-  const [search, setSearch] = useState('')
+  const [search, setSearch] = useState(firstKey ?? '')
   const [countMax, setCountMax] = useState(SHORT_LIST)
   const stranded = useStranded(copy)
-  const losers = useLosers(copy)
   const [shownKey, toggleSecret] = useShownSecret()
   const settings = useMemo(
     () => new DeclaredSettings(name, { descriptions, secrets }, shownKey),
@@ -77,12 +81,25 @@ function OpenMap({ name, pageState, canAct, descriptions, secrets }: ViewProps):
   }, [copy, keys, search])
 
   const { status } = copy
+  const rows = found.slice(0, countMax).flatMap((key) => rowOf(copy, settings, key) ?? [])
+  const forbidden = useForbidden(copy, [editor.key, ...rows.map(({ key }) => key)])
+  const firstRow = firstKey && status?.isCaughtUp ? rowOf(copy, settings, firstKey) : undefined
+  useEffect(() => {
+    if (firstRow && canAct) editor.take(firstRow)
+  }, [firstRow?.key])
   if (status === undefined && error === undefined) return <p>Looking…</p>
 
-  const rows = found.slice(0, countMax).flatMap((key) => rowOf(copy, settings, key) ?? [])
   const isTaken = editor.filled && editor.draft.taken?.key === editor.key
   const edited = isTaken ? rows.find(({ key }) => key === editor.key) : undefined
-  const form = <EntryForm map={name} editor={editor} settings={settings} isInRow={!!edited} />
+  const form = (
+    <EntryForm
+      map={name}
+      editor={editor}
+      settings={settings}
+      isInRow={!!edited}
+      isForbidden={editor.key !== '' && forbidden.includes(editor.key)}
+    />
+  )
   const common = { settings, refused, shownKey, toggleSecret, actions: canAct ? editor : undefined }
 
   return (
@@ -96,7 +113,7 @@ function OpenMap({ name, pageState, canAct, descriptions, secrets }: ViewProps):
       {status !== undefined && status.stranded > 0 && (
         <p class="failure">
           The writers of {counted(status.stranded, 'key')} lack the right, so holders may differ. An
-          owner decides with <code>lyre map review</code>.
+          owner decides with <code>lyre map review {quoted(name)}</code>.
         </p>
       )}
       {stranded.length > 0 && (
@@ -106,25 +123,13 @@ function OpenMap({ name, pageState, canAct, descriptions, secrets }: ViewProps):
           ))}
         </ul>
       )}
-      {losers.count > 0 && (
-        <>
-          <p class="failure">
-            Conflicts have lost {counted(losers.count, 'change')}. To end one, save its key again
-            with the right value. <code>lyre map get --conflicts</code> lists them all.
-          </p>
-          <ul class="cards entries" aria-label="Lost changes">
-            {losers.entries.slice(0, MORE_ROWS).map((entry, index) => (
-              <MapRow key={index} {...common} refused={[]} row={entryOf(entry)} isLost />
-            ))}
-          </ul>
-        </>
-      )}
+      <ConflictList {...common} pageState={pageState} copy={copy} />
       {(keys.length > SHORT_LIST || search !== '') && (
         <Search name="Find a key or a value" value={search} onInput={setSearch} />
       )}
       <ul class="cards entries">
         {rows.map((row) => (
-          <MapRow key={row.key} {...common} row={row}>
+          <MapRow key={row.key} {...common} row={row} isForbidden={forbidden.includes(row.key)}>
             {row === edited && form}
           </MapRow>
         ))}

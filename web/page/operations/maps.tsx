@@ -12,12 +12,14 @@ import { operatorOf } from './operations-state.ts'
 let view: typeof script | undefined
 
 export function Maps(props: PaneProps & { readonly rows: readonly PeerMap[] }): VNode {
+  // The map that a link has chosen comes first, so that a short list has it.
+  const [first] = useState(operatorOf(props.pageState).wantedMap)
   return (
     <Rows
       rows={props.rows}
       find="Find a map or a node"
       textOf={({ name, nodes }) => [name, ...nodes].join(' ')}
-      troubleOf={() => undefined}
+      troubleOf={({ name }) => (name === first?.name ? 'warn' : undefined)}
     >
       {(row) => <MapCard key={row.name} {...props} row={row} />}
     </Rows>
@@ -35,8 +37,17 @@ function MapCard({ row, pageState, viewModel }: PaneProps & { readonly row: Peer
     setState((now) => (now === 'closed' ? now : view === undefined ? 'failed' : 'open'))
   }
 
-  const { descriptions = [], secrets = [] } = operatorOf(pageState).overview ?? {}
-  const props = { name: row.name, pageState, canAct: viewModel.canAct, descriptions, secrets }
+  const operator = operatorOf(pageState)
+  const [wanted] = useState(operator.wantedMap?.name === row.name ? operator.wantedMap : undefined)
+  useLayoutEffect(() => {
+    if (wanted === undefined) return
+    operator.wantedMap = undefined
+    place.current!.closest('details')!.open = true
+  }, [])
+
+  const { descriptions = [], secrets = [] } = operator.overview ?? {}
+  const { canAct } = viewModel
+  const props = { name: row.name, firstKey: wanted?.key, pageState, canAct, descriptions, secrets }
   useLayoutEffect(() => view?.draw(place.current!, state === 'open' ? props : undefined))
   useLayoutEffect(() => {
     const element = place.current!

@@ -9,10 +9,10 @@ import { type PaneProps, Unanswered } from '../shared-components.tsx'
 import { plain } from '../text-formatting.ts'
 import { CallerLoader } from './caller-loader.tsx'
 import { Feeds, troubleOfFeed } from './feeds.tsx'
-import { Offers, troubleOfOffer, WithdrawnOffer, withdrawnOf } from './file-offers.tsx'
 import { Roles, troubleOfRole } from './leader-roles.tsx'
 import type { Trouble } from './list-components.tsx'
 import { Maps } from './maps.tsx'
+import { troubleOfOffer, withdrawnOf } from './offer-troubles.ts'
 import { rowsOf, TOPICS, type Topic, useOperator } from './operations-state.ts'
 import { ServiceList } from './service-list.tsx'
 
@@ -78,14 +78,7 @@ export function OperationsPane(props: PaneProps): VNode {
     roles: roles.length > 0 && <Roles rows={roles} />,
     feeds: feeds.length > 0 && <Feeds rows={feeds} pageState={props.pageState} />,
     offers: troubles.offers.length > 0 && (
-      <>
-        <ul class="cards">
-          {withdrawn.map((failures) => (
-            <WithdrawnOffer key={failures[0]?.id} {...props} failures={failures} />
-          ))}
-        </ul>
-        {offers.length > 0 && <Offers {...props} rows={offers} />}
-      </>
+      <CallerLoader {...props} part="drawOffers" operator={operator} rows={services} />
     ),
   }
 

@@ -55,6 +55,8 @@ export class Operator {
   topic: Topic = 'services'
   /** Whether the view has to scroll to the topic. */
   isTopicNew = false
+  /** The map that a link has chosen, until its card has opened. */
+  wantedMap: { readonly name: string; readonly key: string | undefined } | undefined
   readonly form = new CallForm()
   /** The script of the form creates it, so that a first visit does not load it. */
   log: CallLog | undefined
@@ -93,6 +95,12 @@ export class Operator {
     this.form.chooseService(service, node)
     if (method !== undefined) this.form.chooseMethod(method)
     this.open('services')
+  }
+
+  /** Opens the view at a map, and at one of its keys. */
+  openMap(name: string, key?: string): void {
+    this.wantedMap = { name, key }
+    this.open('maps')
   }
 
   /** Opens the view at a topic. */

@@ -17,6 +17,7 @@ import type { CallerProps, Operator } from './operations-state.ts'
 import { methodsOf } from './service-list.tsx'
 
 export { drawJobs } from '../jobs/jobs-view.tsx'
+export { drawOffers } from './file-offers.tsx'
 
 const ARGUMENTS_MAX = 16
 /**
@@ -58,9 +59,12 @@ function Caller({ pageState, viewModel, rows, operator }: CallerProps): VNode {
   const { service, method } = request
   const methods = methodsOf(targets)
   const doubts = log.doubtsAbout(request)
+  const call = `${service}.${method}`
+  const isForbidden = operator.overview?.forbidden.includes(call)
 
   const isReady = (): boolean =>
     pageState.isConnected &&
+    !isForbidden &&
     !areQuiet(settle(operator, rows).targets, viewModel) &&
     form.request.method !== '' &&
     form.questions.length === 0
@@ -134,6 +138,7 @@ function Caller({ pageState, viewModel, rows, operator }: CallerProps): VNode {
         </div>
         <div role="alert" class="warn">
           {areQuiet(targets, viewModel) && <Absence {...{ node, service, targets }} />}
+          {isForbidden && <p>This page lacks the right to call {label(call)}.</p>}
           {form.questions.map((question, index) => (
             <p key={index}>{question}</p>
           ))}

@@ -68,7 +68,7 @@ export function OverviewPane(props: PaneProps): VNode {
             {...props}
             overview={overview}
             wanted={wanted}
-            openMaps={() => operator.open('maps')}
+            openMap={(map, key) => operator.openMap(map, key)}
           />
         )}
         {cards.filter((card) => !hasValues(card)).map(viewOf)}

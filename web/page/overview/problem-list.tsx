@@ -95,7 +95,7 @@ export function verdictOf({
 }
 
 function Line({ pageState, viewModel, trouble }: PaneProps & { readonly trouble: Trouble }): VNode {
-  const { kind, who, text, node, beganAt, topic, dismissal } = trouble
+  const { kind, who, text, node, beganAt, topic, map, dismissal } = trouble
   const name = <Unbroken text={label(who)} />
   const open = (): void => (topic ? operatorOf(pageState).open(topic) : pageState.choose(node?.id))
 
@@ -123,6 +123,11 @@ function Line({ pageState, viewModel, trouble }: PaneProps & { readonly trouble:
       {topic === 'queues' && (
         <button type="button" class="dismiss" onClick={open}>
           Failed jobs
+        </button>
+      )}
+      {map !== undefined && (
+        <button type="button" class="dismiss" onClick={() => operatorOf(pageState).openMap(map)}>
+          Conflicts
         </button>
       )}
       {dismissal !== undefined && viewModel.canAct && (

@@ -43,6 +43,8 @@ export interface Trouble {
   readonly dismissal?: string | undefined
   /** The part of the Operate view that says more. */
   readonly topic?: Topic | undefined
+  /** The map whose conflicts it reports. */
+  readonly map?: string | undefined
 }
 
 /** The worst come first, and alarms before all. */
@@ -148,8 +150,9 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
     for (const problem of problems.filter((one) => !isShared(one))) {
       const alarm = alarmOf(problem, viewModel)
       const topic = problem.code === JOB_FAILED ? 'queues' : undefined
+      const map = problem.code === 'map-conflict' ? problem.subject : undefined
       if (alarm) addAlarm(alarms, alarm)
-      else troubles.push({ ...about(node), ...lineOf(problem), isQuote: true, topic })
+      else troubles.push({ ...about(node), ...lineOf(problem), isQuote: true, topic, map })
     }
     const text = `has ${counted(omittedCount, 'more problem')}`
     if (omittedCount > 0) troubles.push({ ...about(node), kind: 'warn', text })

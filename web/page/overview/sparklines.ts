@@ -48,12 +48,14 @@ export class Sparklines {
     // Halved, because the full difference could overflow to Infinity.
     const least = Math.min(...known) / 2
     const most = Math.max(...known) / 2
+    // What was always off lies as low as it does between two times on.
+    const flatY = most === 0 ? 0.9 : 0.5
     let line = ''
     let area = ''
     for (const [index, number] of numbers.entries()) {
       if (number === null) continue
       const x = (index / (numbers.length - 1)).toFixed(3)
-      const y = (most > least ? (0.9 * (most - number / 2)) / (most - least) : 0.5).toFixed(3)
+      const y = (most > least ? (0.9 * (most - number / 2)) / (most - least) : flatY).toFixed(3)
       const isJoined = typeof numbers[index - 1] === 'number'
       line += `${isJoined ? 'L' : 'M'}${x} ${y}`
       area += `${isJoined ? '' : `M${x} 1`}L${x} ${y}${typeof numbers[index + 1] === 'number' ? '' : 'V1Z'}`

@@ -7,17 +7,20 @@ import type { Period, Plot } from './plots.ts'
 
 /** Safari reads the blob only after the user has confirmed the download. */
 const BLOB_MS = 60_000
+const THINNED =
+  'The file lacks some values, because the server thins out a long history. Its column "thinned" says where.'
+const GAPS = 'Readings may be missing where the plot has a gap. The file has an empty value there.'
 
 /**
  * Saves the lines that are shown.
- * @returns whether the file lacks values, because the history was thinned.
+ * @returns what the file may lack. Empty if it has each reading.
  * @throws Error if the period is empty, or the connection to the server is gone.
  */
 export async function savePoints(
   pageState: PageState,
   plot: Plot,
   period: Period,
-): Promise<boolean> {
+): Promise<string> {
   const lines: CsvLine[] = []
   for (const row of plot.rows) {
     const node = pageState.table.nameOf(row)
@@ -33,5 +36,6 @@ export async function savePoints(
   const download = `${plot.key.replace(/[^\p{L}\p{N}-]+/gu, '_').slice(-60)}.csv`
   Object.assign(document.createElement('a'), { href, download }).click()
   setTimeout(() => URL.revokeObjectURL(href), BLOB_MS)
-  return isThinned(lines)
+  if (isThinned(lines)) return THINNED
+  return lines.some(({ points }) => points.some(([, number]) => number === null)) ? GAPS : ''
 }

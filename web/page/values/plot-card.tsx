@@ -21,8 +21,6 @@ const STATES = [
   ['false', 'true'],
   ['off', 'on'],
 ]
-const THINNED =
-  'The file lacks some values, because the server thins out a long history. Its column "thinned" says where.'
 
 export function PlotCard({
   pageState,
@@ -173,7 +171,7 @@ function Title({ pageState, viewModel, plot, pointedAt, units }: TitleProps): VN
     setWarning('')
     load('lyre/plot.js')
       .then(({ savePoints }) => savePoints(pageState, plot, plots.period(viewModel.now)))
-      .then((isThinned) => isThinned && setWarning(THINNED))
+      .then(setWarning)
       .catch(({ message }) => setWarning(`Nothing was saved: ${message}`))
   }
 

@@ -28,13 +28,14 @@ import {
 } from '../../../src/json-lines/maps.ts'
 import {
   type MapCheck,
+  type MapConflict,
   type MapEntry,
   MapError,
   MapTimeoutError,
 } from '../../../src/libraries/maps/index.ts'
 import type {
   ChangedEntry,
-  LostEntries,
+  Conflicts,
   MapChanges,
   MapCursor,
   MapRefusal,
@@ -114,7 +115,7 @@ export class TabMaps {
    */
   async run(
     command: Command,
-  ): Promise<MapChanges | ChangedEntry[] | LostEntries | MapCheck | MapRefusal | undefined> {
+  ): Promise<MapChanges | ChangedEntry[] | Conflicts | MapCheck | MapRefusal | undefined> {
     const { [command.type]: given, after, waits, entries, timeoutMs, withKeys } = command.fields
     const name = given as string
     const use = this.#uses.get(name) ?? this.#open(name)
@@ -127,10 +128,7 @@ export class TabMaps {
         const stranded = strandedOf(await fetchUnruled(this.#parent, log.map), '*')
         return firstToJson(stranded.filter(({ value }) => value !== undefined))
       }
-      if (command.type === 'mapConflicts') {
-        const losers = (await log.map.conflicts()).map(({ lost }) => lost)
-        return { count: losers.length, entries: firstToJson(losers) }
-      }
+      if (command.type === 'mapConflicts') return toJson(await log.map.conflicts())
       if (command.type === 'mapCheck') {
         if (withKeys) return await checkWrites(use.node, log.map, entries as MapEntry[])
         return await log.map.check(entries as MapEntry[], { timeoutMs: timeoutMs as number })
@@ -204,6 +202,16 @@ export class TabMaps {
     this.#uses.delete(name)
     void (this.#uses.size === 0 ? this.close() : log?.map.close())
   }
+}
+
+function toJson(conflicts: readonly MapConflict[]): Conflicts {
+  const losers = firstToJson(conflicts.map(({ lost }) => lost))
+  const winners = firstToJson(conflicts.map(({ kept }) => kept))
+  const first = losers.flatMap((lost, index) => {
+    const kept = winners[index]
+    return kept ? { kept, lost } : []
+  })
+  return { count: conflicts.length, first }
 }
 
 /** A change that a slow link has held up must not overwrite a later one. */

@@ -7,12 +7,13 @@ const NOTES_MAX = 50
 const WRITERS_MAX = 500
 
 export class ExportFindings {
+  readonly #gaps: string[] = []
   readonly #notes: string[] = []
   readonly #coverage: string[] = []
   #entryCount = 0
 
   readonly callbacks: Pick<ExportFeedOptions, 'onGap' | 'onWarning' | 'onCoverage'> = {
-    onGap: ({ text }) => this.addNote(text),
+    onGap: ({ text }) => void this.#gaps.push(text),
     onWarning: (text) => this.addNote(text),
     onCoverage: ({ text, count }) => {
       this.#coverage.push(text)
@@ -28,7 +29,11 @@ export class ExportFindings {
   get(): Findings {
     const empty = this.#entryCount === 0 ? ['the archive has no entry for these days'] : []
     return {
-      notes: [...empty, ...capped(this.#notes, NOTES_MAX, 'there are more gaps')],
+      notes: [
+        ...empty,
+        ...capped(this.#gaps, NOTES_MAX, 'there are more gaps'),
+        ...capped(this.#notes, NOTES_MAX, 'there are more warnings'),
+      ],
       coverage: capped(this.#coverage, WRITERS_MAX, 'There are more writers'),
     }
   }

@@ -26,6 +26,7 @@ import {
 } from '../maps/tab-maps.ts'
 import type { NodeDescriptions } from '../node-descriptions.ts'
 import { ReplyDiff } from '../reply-diff.ts'
+import { mayTab } from '../tab-rights.ts'
 import { POINTS_QUERY } from '../view-models/view-query.ts'
 import type { Downloads } from './downloads.ts'
 import { listFailedJobs } from './failed-jobs.ts'
@@ -40,6 +41,10 @@ const ARGUMENTS_MAX = 64
 const OFFER = objectOf({ needed: { id: NAME, group: NAME }, optional: { name: TEXT, from: TEXT } })
 const TIME = field('a number', Number.isFinite)
 const RANGE = { feed: NAME, peer: NAME, since: TIME, until: TIME, timeZone: NAME }
+const KEYS = field(
+  'an array of strings',
+  (value) => Array.isArray(value) && value.every((key) => typeof key === 'string'),
+)
 const WORDS = field(
   `an array of up to ${ARGUMENTS_MAX} strings`,
   (value) =>
@@ -58,6 +63,7 @@ const QUERIES: Readonly<Record<string, Shape>> = {
   mapChanges: MAP_QUERY,
   mapStranded: STRANDED_QUERY,
   mapConflicts: CONFLICTS_QUERY,
+  mapForbidden: { needed: { mapForbidden: NAME, keys: KEYS } },
 }
 
 /**
@@ -165,6 +171,10 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return downloads.endOf(value as string)
         case 'feedHistory':
           return feedExports.historyOf(value as HistoryQuery)
+        case 'mapForbidden': {
+          const { keys } = fields
+          return (keys as string[]).filter((key) => !mayTab(lyre, 'write', `${value}/${key}`))
+        }
         case 'mapCheck':
         case 'mapChanges':
         case 'mapStranded':

@@ -342,7 +342,11 @@ export class LiveView {
     const isShown = !isInternal(update.key)
     this.#nodeTable.handleWork(uuid, isShown ? 'values' : 'work', now)
     if (isShown)
-      this.#table.set(uuid, { ...update, isStale: this.#gaps.handleValue(uuid, now) }, now)
+      this.#table.set(
+        uuid,
+        { ...update, isStale: this.#gaps.handleValue(uuid, now, update.ageMs) },
+        now,
+      )
     return isShown && isReading(update.key)
   }
 

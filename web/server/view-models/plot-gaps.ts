@@ -24,7 +24,11 @@ interface Away {
   untilAt: number
   /** The longest expected duration of the burst of queued values. */
   readonly burstMs: number
-  /** When the latest stale value arrived. */
+  /** When the server woke. A value that is older than that has its wait in its age. */
+  readonly wokeAt: number
+  /** Whether the node's values have that, which those of release 0.13 do not. */
+  hasAges?: boolean
+  /** When the latest queued value arrived. */
   staleAt?: number
 }
 
@@ -54,7 +58,7 @@ export class Gaps {
     for (const node of this.#table.nodes()) {
       this.#table.interrupt(node, sleptAt)
       if (node === this.#lyre.uuid) this.#table.resume(node, now)
-      else this.#away.set(node, { untilAt: now + BACKLOG_MS, burstMs })
+      else this.#away.set(node, { untilAt: now + BACKLOG_MS, burstMs, wokeAt: now })
     }
   }
 
@@ -71,7 +75,7 @@ export class Gaps {
   handleEvasive(uuid: string, now: number): void {
     this.#table.interrupt(uuid, now - this.#lyre.timeouts.evasiveTimeoutMs)
     const untilAt = this.#away.get(uuid)?.untilAt ?? now
-    if (untilAt <= now) this.#away.set(uuid, { untilAt: now, burstMs: 0 })
+    if (untilAt <= now) this.#away.set(uuid, { untilAt: now, burstMs: 0, wokeAt: now })
   }
 
   /**
@@ -86,7 +90,7 @@ export class Gaps {
    * Call this before adding a value to the table.
    * @returns whether its age is unknown, as it may have been queued during a suspend.
    */
-  handleValue(uuid: string, now: number): boolean {
+  handleValue(uuid: string, now: number, ageMs: number): boolean {
     const away = this.#away.get(uuid)
     if (away === undefined) return false
     if (now >= away.untilAt) {
@@ -95,7 +99,8 @@ export class Gaps {
     }
     away.untilAt = Math.min(away.untilAt, now + away.burstMs)
     away.staleAt = now
-    return true
+    away.hasAges ||= now - ageMs < away.wokeAt
+    return !away.hasAges
   }
 
   #resume(uuid: string, { staleAt }: Away, now: number): void {
