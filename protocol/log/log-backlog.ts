@@ -3,11 +3,10 @@
 // Spec: log.md 8.7 to 8.9.
 
 import { NEVER } from '../base/time.ts'
-import { chooseLatest, type KeptRecord, type LevelBuffer } from './log-buffers.ts'
+import { chooseLatest, type KeptRecord, type LevelBuffer, SAVED_LIMITS } from './log-buffers.ts'
 import {
   type DatedRun,
   keyOfRun,
-  SAVED_LIMITS,
   type SavedLevel,
   type SavedRun,
   type SavedRuns,

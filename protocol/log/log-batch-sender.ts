@@ -18,6 +18,7 @@ import {
   type LevelBuffer,
   type LogRun,
   type OwnRun,
+  SAVED_LIMITS,
   urgentOf,
 } from './log-buffers.ts'
 import {
@@ -28,7 +29,6 @@ import {
   type ReadPositions,
 } from './log-packing.ts'
 import { bytesOf, LogWindow, type Sent, STEP_BYTES, takeUpTo } from './log-window.ts'
-import { SAVED_LIMITS } from './saved-log-format.ts'
 
 /** An instant by all clocks of a node: the monotonic one, the uptime, and the time since 1970. */
 export interface LogInstant {

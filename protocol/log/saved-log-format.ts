@@ -4,7 +4,14 @@
 
 import { isUuid, type Uuid } from '../base/bytes.ts'
 import { decodeLog, encodeLog, type LogRecordV2 } from './log.ts'
-import { chooseLatest, type KeptRecord, LevelBuffer, type LogRun, urgentOf } from './log-buffers.ts'
+import {
+  chooseLatest,
+  type KeptRecord,
+  LevelBuffer,
+  type LogRun,
+  SAVED_LIMITS,
+  urgentOf,
+} from './log-buffers.ts'
 
 /** A run, and the boot of its machine. */
 export interface DatedRun extends LogRun {
@@ -56,8 +63,6 @@ export interface Span {
   readonly last: number
 }
 
-/** The main file stays small, because a program in a crash loop writes it at each start. */
-export const SAVED_LIMITS = { recordsMax: 512, bytesMax: 131_072 }
 /**
  * The first runs are kept as well as the last, because the first crash of a crash loop often has a
  * different cause.

@@ -6,7 +6,6 @@ import { typedValues } from '../../src/index.ts'
 import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'
-import { eventually } from '../support/heard.ts'
 
 t.test('a person runs a room on a small screen, with a keyboard', async (t) => {
   const { ada, server, open } = await openSite(t)

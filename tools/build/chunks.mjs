@@ -23,7 +23,7 @@ const WITHOUT_NODE = {
  * replaced since the start.
  */
 const ON_DEMAND = {
-  state: ['src/node/state/state-folder.ts'],
+  state: ['src/node/state/state-folder.ts', 'src/node/log/unsent-records.ts'],
   discovery: [
     'src/node/discovery/gossip-discovery.ts',
     'src/node/discovery/mdns-discovery.ts',
