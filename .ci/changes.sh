@@ -10,6 +10,7 @@ affected_by=(
   'docs/guide/raspberry-pi.md : systemd*'
   'docs/guide/networks.md : wifi'
   'docs/*/networks.md docs/guide/getting-started.md : network'
+  'docs/guide/your-app.md docs/guide/raspberry-pi.md : network'
   'docs/*/testing.md : simulator slow'
   'docs/guide/recipes.md : slow'
   'docs/guide/getting-started.md docs/guide/services.md docs/guide/values.md : slow'

@@ -23,7 +23,7 @@ updates:
 
   # Nothing from these folders is shipped.
   - package-ecosystem: npm
-    directories: [/test/browser/vite, /test/clients, /test/interop, /test/package, /tools/bench/rivals, /tools/site]
+    directories: [/test/browser/vite, /test/clients, /test/interop, /test/network/pm2, /test/package, /tools/bench/rivals, /tools/site]
     schedule:
       interval: monthly
     groups:
