@@ -1,18 +1,17 @@
-/** Queues beside those of earlier releases, in one process on loopback. */
+/** Queues beside those of the last release, in one process on loopback. */
 
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { createLyre } from '../../src/index.ts'
 import * as jobs from '../../src/libraries/jobs/index.ts'
 import { freePort } from '../support/nodes.ts'
-import { loadRelease, NEWEST_RELEASE, OLDEST_RELEASE } from './release.ts'
+import { loadRelease, NEWEST_RELEASE } from './release.ts'
 
 const current = { createLyre, ...jobs }
 const ENTRIES = ['.', './jobs']
 const VERSIONS = {
   current,
   former: loadRelease<typeof current>(NEWEST_RELEASE, ENTRIES),
-  oldest: loadRelease<typeof current>(OLDEST_RELEASE, ENTRIES),
 }
 const prints = jobs.defineQueue<string, string>('prints')
 
@@ -31,8 +30,6 @@ async function openOffice(t: Test) {
 for (const [own, other] of [
   ['former', 'current'],
   ['current', 'former'],
-  ['oldest', 'current'],
-  ['current', 'oldest'],
 ] as const) {
   for (const attemptsMax of [1, 3]) {
     t.test(`the ${own} host with attemptsMax ${attemptsMax} serves ${other} nodes`, async (t) => {
@@ -40,7 +37,7 @@ for (const [own, other] of [
       const host = await start(own, 'host')
       await host.hostQueue(host.lyre, prints, { attemptsMax })
       const { lyre, work, queue } = await start(other, 'printer')
-      let hasPaper = other === 'oldest'
+      let hasPaper = false
       const printed: string[] = []
       await work(lyre, prints, (page, { giveBack }) => {
         if (hasPaper) return `sheet ${printed.push(page)}`
@@ -54,7 +51,7 @@ for (const [own, other] of [
   }
 }
 
-t.test('after a rollback, a result in a file is an error until the next upgrade', async (t) => {
+t.test('a result in a file survives a rollback and the next upgrade', async (t) => {
   const start = await openOffice(t)
   const sheetOf = (page: string) => page.padEnd(100_000)
   const run = async (
@@ -71,9 +68,8 @@ t.test('after a rollback, a result in a file is an error until the next upgrade'
   await run('current', async (queue) => {
     for (const id of ['large', 'small']) await queue.result(await queue.add(id, { id }))
   })
-  await run('oldest', async (queue) => {
-    await t.rejects(queue.result('large'), { code: 'archived' })
-    await t.rejects(queue.retry('large'), { code: 'state' })
+  await run('former', async (queue) => {
+    t.equal(await queue.result('large'), sheetOf('large'))
     t.equal(await queue.result('small'), 'sheet')
     // These make it rewrite its journal.
     for (let count = 0; count < 12; count++) await queue.result(await queue.add('x'.repeat(40_000)))

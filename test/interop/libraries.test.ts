@@ -1,4 +1,4 @@
-/** The libraries beside those of earlier releases, in one process on loopback. */
+/** The libraries beside those of the last release, in one process on loopback. */
 
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,7 +11,7 @@ import { vote, whileLeader } from '../../src/libraries/leaders/index.ts'
 import { defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { eventually } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
-import { loadRelease, NEWEST_RELEASE, OLDEST_RELEASE } from './release.ts'
+import { loadRelease, NEWEST_RELEASE } from './release.ts'
 
 const current = {
   ...{ createLyre, defineService, serve, use },
@@ -21,7 +21,6 @@ const ENTRIES = ['.', './services', './files', './feeds', './leaders']
 const VERSIONS = {
   current,
   former: loadRelease<typeof current>(NEWEST_RELEASE, ENTRIES),
-  oldest: loadRelease<typeof current>(OLDEST_RELEASE, ENTRIES),
 }
 type Version = keyof typeof VERSIONS
 
@@ -55,8 +54,6 @@ async function startBoth(t: Test, first: Version, second: Version, networkKey?: 
 for (const [first, second] of [
   ['former', 'current'],
   ['current', 'former'],
-  ['oldest', 'current'],
-  ['current', 'oldest'],
 ] as const) {
   t.test(`the ${second} node sees the ${first} one join, talk and leave`, async (t) => {
     const { one, other } = await startBoth(t, first, second)

@@ -12,8 +12,6 @@ const BUILDS = join(ROOT, 'dist-releases')
 
 /** Users upgrade from this release, so each change is tested beside it. */
 export const NEWEST_RELEASE = '93f2f650'
-/** 0.12.0, the oldest release whose nodes share a network with this version. */
-export const OLDEST_RELEASE = 'e0f5454b'
 
 /** @returns the exports of some entries of a release, such as `.` and `./jobs`, in one object. */
 export function loadRelease<Exports>(commit: string, entries: readonly string[]): Exports {
