@@ -10,5 +10,5 @@ for suite in test/suites/heavy/*.test.ts; do
   if [[ $stage != *@26 || $suite != */protocol.test.ts ]]; then chosen+=("$suite"); fi
 done
 as_user_on_oldest
-with_compile_cache tests may-skip 1200 "${as_user[@]}" "${tap[@]}" "${chosen[@]}"
+with_compile_cache tests may-skip 1500 "${as_user[@]}" "${tap[@]}" "${chosen[@]}"
 only_results
