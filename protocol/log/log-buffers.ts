@@ -403,5 +403,8 @@ function search(levelBuffer: LevelBuffer<OwnRecord>, place: number): OwnRecord |
   return levelBuffer.get(low)
 }
 
-/** The main file of saved records stays small, because a program in a crash loop writes it at each start. */
+/**
+ * The main file of saved records stays small, because a program in a crash loop writes it at each
+ * start.
+ */
 export const SAVED_LIMITS = { recordsMax: 512, bytesMax: 131_072 }

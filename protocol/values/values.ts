@@ -166,7 +166,7 @@ export function decodeValues([frame, ...others]: Frames): ValuesMessage {
   return { isAll: kind === TIMED_ALL, entries: list, sentAt }
 }
 
-/** Encodes the present time of an owner as one frame (values.md 7.4). */
+/** Encodes the present time of an owner as one frame (values.md 7.3). */
 export function encodeClock(now: number): Uint8Array {
   return writerWithTime(CLOCK, now).finish()
 }

@@ -5,7 +5,6 @@ import type { UnsentCalls } from '../../protocol/peers/effects.ts'
 import type { ValueChange } from '../../protocol/values/peer-values.ts'
 import { NodeRegistry } from '../base/node-registry.ts'
 import type { Describer } from './descriptions/describer.ts'
-import type { ElapsedTime } from './elapsed-time.ts'
 import type { EventStream } from './events/event-stream.ts'
 import type { HeldEvents } from './events/held-events.ts'
 import type { LateReaders } from './events/late-readers.ts'
@@ -14,6 +13,7 @@ import type { WorkContext } from './loops/work-context.ts'
 import type { NodeAssembly } from './node-assembly.ts'
 import type { Settings } from './options/settings.ts'
 import type { Lifecycle } from './run/lifecycle.ts'
+import type { ElapsedTime } from './sleep-watch.ts'
 
 export type { EventStream }
 

@@ -1,7 +1,7 @@
 // A program that blocks or sleeps for longer than the expired timeout is forgotten by its peers,
 // while its own node still lists them. Its messages would go into dead connections, so they wait
 // until the node has met those peers again.
-// Spec: harmony.md 4.18 and 4.19.
+// Spec: harmony.md 4.18.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { listFirst } from '../../protocol/base/short-lists.ts'

@@ -247,7 +247,7 @@ export class Mesh {
 
   /**
    * Stops writing to the connections that have messages left from before a long block, because the
-   * peers may have closed them (harmony.md 4.19). Call endWithholding() soon.
+   * peers may have closed them (harmony.md 4.18). Call endWithholding() soon.
    */
   withhold(): void {
     for (const connection of this.#connections.values()) {

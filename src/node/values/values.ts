@@ -31,8 +31,8 @@ import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
 import { SlowPeers } from '../channels/slow-peers.ts'
-import type { ElapsedTime } from '../elapsed-time.ts'
 import type { LyreEvent, ValueEvent } from '../events/events.ts'
+import type { ElapsedTime } from '../sleep-watch.ts'
 import type { WarningEvent } from '../warnings/warning-event.ts'
 import { OwnSubscriptions, type SubscriptionsNode } from './own-subscriptions.ts'
 
@@ -469,7 +469,7 @@ export class Values {
     else this.#node.clock.defer(() => this.#sendTime(encodeClock))
   }
 
-  /** Sends our time to the peers that have values of the program (values.md 7.3 and 7.4). */
+  /** Sends our time to the peers that have values of the program (values.md 7.3). */
   #sendTime(encode: (now: number) => Uint8Array): void {
     for (const { uuid } of this.#channel.peers()) {
       if (this.#node.revisionOf(uuid) >= TIMED_REVISION && this.#own.keysAt(uuid).some(isOfProgram))

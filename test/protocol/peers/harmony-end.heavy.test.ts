@@ -633,7 +633,7 @@ t.test('an exit returns the calls that never left (harmony.md 5.21)', async (t) 
 
   const effects = Array.from({ length: 9 }, () => machine.harmony.pollEffect())
   const index = effects.findIndex((effect) => effect?.type === 'unsent-calls')
-  t.same(effects[index].contents, [content('add')])
+  t.strictSame(effects[index].contents, [content('add')])
   t.match(effects[index + 1], { type: 'exit', lost: 2 })
 })
 
@@ -655,7 +655,7 @@ t.test('messages that have not reached their socket wait again (harmony.md 5.9)'
 
   t.equal(mailbox.endSession(), 2)
   mailbox.open()
-  t.same(
+  t.strictSame(
     [mailbox.poll(), mailbox.poll(), mailbox.poll()].map((message) => message.content),
     [content('first'), content('second'), content('third')],
   )

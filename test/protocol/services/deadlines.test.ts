@@ -220,7 +220,9 @@ t.test('a caller announces receipts, and sends one for each echo (calls.md 9.1)'
 
 t.test('a call that never left goes to the next server, in time (calls.md 2.10)', async (t) => {
   const { caller, up, call } = connect()
-  const [sent, early, late] = [call('sent', 0), call('early', 0), call('late', 0, 9_000)]
+  const sent = call('sent', 0)
+  const early = call('early', 0)
+  const late = call('late', 0, 9_000)
   const held = call('held', 0, 2_000, true)
   caller.handleSleep(5_000)
   caller.handleServices(ADA, { services: ['door'], running: 0 }, 1)

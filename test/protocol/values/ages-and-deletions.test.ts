@@ -47,7 +47,7 @@ t.test(
   },
 )
 
-t.test('the clock of an owner replaces what a reader knows of it (values.md 7.4)', async (t) => {
+t.test('the clock of an owner replaces what a reader knows of it (values.md 7.3)', async (t) => {
   const known = new PeerValues()
   const run = runOf(known, 1)
   run.send(0)
@@ -93,7 +93,8 @@ t.test('a deletion replaces the older kept value of a namesake (values.md 3.7)',
 
 t.test('a deletion needs the right to set its key (values.md 6.1)', async (t) => {
   const known = new PeerValues(({ uuid }) => uuid === uuidOf(1))
-  const [first, later] = [runOf(known, 1), runOf(known, 2)]
+  const first = runOf(known, 1)
+  const later = runOf(known, 2)
   first.set('alarm', 1, { keepMs: 60_000 })
   first.send(1)
   known.handleExit(first.peer, 2)

@@ -512,11 +512,11 @@ const OUTPUT_BYTES_MAX = 64 + READY.length + 16 * (2 + 5 + PING_CONTEXT_BYTES_MA
 
 t.test('a connection gives back the messages that it has not written', async (t) => {
   const [dealer] = pairOf()
-  t.same([...dealer.takeUnwritten()], [])
+  t.strictSame([...dealer.takeUnwritten()], [])
   dealer.send([pattern(1)])
   outputOf(dealer)
   dealer.send([pattern(2), pattern(9_000)])
   dealer.ping(Uint8Array.of(1))
   dealer.send([pattern(3)])
-  t.same([...dealer.takeUnwritten()], [[pattern(2), pattern(9_000)], [pattern(3)]])
+  t.strictSame([...dealer.takeUnwritten()], [[pattern(2), pattern(9_000)], [pattern(3)]])
 })

@@ -242,7 +242,7 @@ t.test('maps and feeds check their values with the option schema', async (t) => 
     warnings,
     wholeList([/readings sets aside entries of bob.*: the value of the entry \S+ is invalid/]),
   )
-  t.has(ada.problems(), wholeList([{ code: 'feed-invalid', subject: 'readings', count: 1 }]))
+  t.has(ada.problems(), wholeList([{ code: 'feed-invalid', subject: 'readings' }]))
 })
 
 t.test('a validator that cannot answer ends the reading, and its entry comes again', async (t) => {

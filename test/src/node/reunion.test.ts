@@ -64,7 +64,7 @@ t.test('after a short block, a message does not wait for a silent peer', async (
 
 for (const fidelity of ['wire', 'message']) {
   t.test(
-    `messages from just before a block arrive first, as ${fidelity} (harmony.md 4.19)`,
+    `messages from just before a block arrive first, as ${fidelity} (harmony.md 4.18)`,
     async (t) => {
       const { simulation, backup, heard, codes, block } = await begin(t, fidelity)
       backup.on('exit', ({ lost }) => codes.push(lost))

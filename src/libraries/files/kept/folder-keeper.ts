@@ -122,7 +122,7 @@ export class FolderKeeper {
     this.#scope.note('folder-behind', text, { subject: name, topic: `${folder} ${name} changed` })
   }
 
-  /** The version that the folder should have, unless it has no use for any (files.md 7.2). */
+  /** The version that the folder should have, unless it has no use for any. */
   #pick(key: string): OfferValue | undefined {
     const hub = this.#hub
     const offered = hub.newest(key)
@@ -194,7 +194,7 @@ export class FolderKeeper {
   }
 
   /**
-   * Whether a restored version has to be fetched (files.md 7.3). If another kind of fetch has
+   * Whether a restored version has to be fetched. If another kind of fetch has
    * completed it here, the folder only restores it.
    */
   async #needs(offer: Offer, signal: AbortSignal): Promise<boolean> {

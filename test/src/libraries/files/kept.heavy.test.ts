@@ -59,7 +59,9 @@ t.test(
     await share({ playlist: 'winter' })
     first.cut()
 
-    const [again, late, printer] = [play('first'), play('late'), boot('printer')]
+    const again = play('first')
+    const late = play('late')
+    const printer = boot('printer')
     offers(printer.lyre, 'MEDIA', ({ name }) => printer.versions.push(name))
     await simulation.run(10_000)
     t.same([again.versions, late.versions], [['winter'], ['winter']])
@@ -67,9 +69,10 @@ t.test(
   },
 )
 
-t.test('a restored version never replaces a later one (files.md 7.3)', async (t) => {
+t.test('a restored version never replaces a later one', async (t) => {
   const { simulation, play, share } = createSite(t)
-  const [spare, screen] = [play('spare'), play('screen')]
+  const spare = play('spare')
+  const screen = play('screen')
   await share({ playlist: 'old' })
   spare.cut()
   await share({ playlist: 'new' })
@@ -85,7 +88,8 @@ t.test('a restored version never replaces a later one (files.md 7.3)', async (t)
 
 t.test('a publisher whose clock is behind replaces a restored version', async (t) => {
   const { simulation, play, share } = createSite(t)
-  const [spare, first] = [play('spare'), play('screen')]
+  const spare = play('spare')
+  const first = play('screen')
   await share({ playlist: 'old' })
   for (const node of [spare, first]) node.cut()
   simulation.setWallClock('laptop', -86_400_000)
@@ -103,12 +107,14 @@ t.test('a publisher whose clock is behind replaces a restored version', async (t
 
 t.test('a folder with a changed file restores nothing, and fetches nothing again', async (t) => {
   const { simulation, play, share } = createSite(t)
-  const [edited, other] = [play('edited'), play('other')]
+  const edited = play('edited')
+  const other = play('other')
   await share({ playlist: 'winter' })
   for (const node of [edited, other]) node.cut()
   edited.disk.writeFile('/media/films/playlist', 'summer')
 
-  const [again, late] = [play('edited', { overwrite: true }), play('late')]
+  const again = play('edited', { overwrite: true })
+  const late = play('late')
   await simulation.run(10_000)
   t.same([again.versions, late.versions], [[], []])
   play('other')
@@ -153,12 +159,14 @@ t.test("a restored version never replaces a later one of the laptop's new name",
 
 t.test('a folder that another fetch has completed is restored from a peer', async (t) => {
   const { simulation, boot, play, share } = createSite(t)
-  const [plain, kept] = [boot('plain'), play('kept')]
+  const plain = boot('plain')
+  const kept = play('kept')
   offers(plain.lyre, 'MEDIA', (offer) => offer.fetch({ to: '/media' }))
   await share({ playlist: 'winter' })
   for (const node of [plain, kept]) node.cut()
 
-  const [again] = [play('plain'), play('kept')]
+  const again = play('plain')
+  play('kept')
   await simulation.run(10_000)
   t.same(again.versions, ['winter'])
 })
@@ -225,7 +233,8 @@ t.test('files are replaced one by one after two interruptions in a row', async (
 t.test('a renamed or copied file is not downloaded again', async (t) => {
   const { play, share, film } = createSite(t, { bandwidthBytes: 500_000 })
   const player = play('player')
-  const [one, two] = [film(4), film(4)]
+  const one = film(4)
+  const two = film(4)
   await share({ playlist: 'first', one, two }, 30_000)
   await share({ playlist: 'second', one: two, two: one, 'copies/three': one }, 4_000)
   t.same(player.versions, ['first', 'second'])
@@ -234,7 +243,8 @@ t.test('a renamed or copied file is not downloaded again', async (t) => {
 
 t.test('a failed fetch warns, and is tried again', async (t) => {
   const { simulation, play, share } = createSite(t)
-  const [blocked] = [play('blocked'), play('other')]
+  const blocked = play('blocked')
+  play('other')
   blocked.disk.writeFile('/media/films/playlist', 'mine')
   await share({ playlist: 'winter' })
   t.same([blocked.warnings, blocked.versions], [['offer-failed'], []])

@@ -404,6 +404,6 @@ t.test('an exit after a block warns, because peers have replaced their connectio
     await block(ms)
     lyre.shout('ALL', 'hello')
     await exit(0)
-    t.same(seen.codes, codes, `${ms} ms`)
+    t.strictSame(seen.codes, codes, `${ms} ms`)
   }
 })

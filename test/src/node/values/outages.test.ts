@@ -65,7 +65,7 @@ t.test('a later run deletes a kept value, and its stop waits for the reader', as
   simulation.schedule(8_000, () => simulation.plug('hall'))
   second.set('alarm', undefined)
   await simulation.runUntil(second.stop())
-  t.same(door.values('alarm'), [])
+  t.strictSame(door.values('alarm'), [])
 })
 
 t.test('a job that stops at once delivers the deletion of a value without keepMs', async (t) => {
@@ -89,7 +89,7 @@ t.test('a kept value expires while its reader sleeps', async (t) => {
   await simulation.run(15_000)
   simulation.resume(door)
   await simulation.run(1_500)
-  t.same(door.values('motion'), [])
+  t.strictSame(door.values('motion'), [])
 })
 
 t.test('a stop does not wait for the deletion of a value without keepMs', async (t) => {
@@ -101,7 +101,7 @@ t.test('a stop does not wait for the deletion of a value without keepMs', async 
   const startedAt = simulation.now
   await simulation.runUntil(sensor.stop())
   t.ok(simulation.now - startedAt < 2_000)
-  t.same(warnings, [])
+  t.strictSame(warnings, [])
 })
 
 t.test('the first handlers of each typedValues() get the present values once', async (t) => {
@@ -114,9 +114,9 @@ t.test('the first handlers of each typedValues() get the present values once', a
   first.on('value', hear('late'))
   door.on('value', hear('plain'))
   await simulation.run(100)
-  t.same(heard.splice(0), ['first 0', 'a 0', 'b 0'])
+  t.strictSame(heard.splice(0), ['first 0', 'a 0', 'b 0'])
 
   sensor.set('motion', 1)
   await simulation.run(100)
-  t.same(heard, ['first 1', 'a 1', 'b 1', 'late 1', 'plain 1'])
+  t.strictSame(heard, ['first 1', 'a 1', 'b 1', 'late 1', 'plain 1'])
 })
