@@ -15,7 +15,7 @@ const ORDER = {
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'close-reasons.ts, host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'node-addresses.ts, node-timer.ts, warnings < events < node-part.ts < advice, security < transport < discovery < run < channels, loops < descriptions, lists, log, values < diagnostics + health + metrics + status + tracing < options, public-node.ts, state < devices < siblings, wiring < driver.ts < burst-error.ts, reunion.ts, wait-turns.ts < burst-guard.ts, congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-core.ts < starting, stopping, sync-waits.ts < node-assembly.ts < node-internals.ts < sibling-creation.ts < lyre.ts < collector, pairing, prometheus, typed',
+    'node-addresses.ts, node-timer.ts, sleep-watch.ts, warnings < events < node-part.ts < advice, security < transport < discovery < run < channels, loops < descriptions, lists, log, values < diagnostics + health + metrics + status + tracing < options, public-node.ts, state < devices < siblings, wiring < driver.ts < burst-error.ts, reunion.ts, wait-turns.ts < burst-guard.ts, congestion.ts, content-copies.ts, dispatcher.ts < sender.ts < node-core.ts < starting, stopping, sync-waits.ts < node-assembly.ts < node-internals.ts < sibling-creation.ts < lyre.ts < collector, pairing, prometheus, typed',
   'sim/':
     'world < assertions.ts + devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < index.ts',
   'web/': 'shared < client, server < page',

@@ -2,6 +2,7 @@
 
 import { findAccount } from './host/system/accounts.ts'
 import { systemHost } from './host/system/index.ts'
+import { findOwnerKey } from './host/system/owner-key.ts'
 import { homeOfSudoUser, sudoUser } from './host/system/sudo-user.ts'
 import { userKeyFile, userVariables, type Variables } from './host/system/user-key-path.ts'
 import { findDevicePath } from './node/devices/device-key.ts'
@@ -36,7 +37,7 @@ export function savedKeyFile(variables: Variables = userVariables): string | und
   return other
 }
 
-export interface SudoKeyFiles {
+interface SudoKeyFiles {
   /** The user who has run sudo. */
   readonly user: string
   readonly usersFile: string | undefined
@@ -54,6 +55,14 @@ export function sudoKeyFiles(variables: Variables): SudoKeyFiles | undefined {
   const isUsers = home !== undefined && own?.startsWith(`${home}/`)
   const rootsFile = isUsers ? userKeyFile({ HOME: findAccount(0)?.home }) : own
   return { user, usersFile: userKeyFile({ HOME: home }), rootsFile }
+}
+
+/**
+ * Like sudoKeyFiles(), for a root shell. It names no user, but the program's owner may have a key.
+ */
+export function ownerKeyFiles(variables: Variables): SudoKeyFiles | undefined {
+  const found = findOwnerKey()
+  return found && { user: found.owner, usersFile: found.file, rootsFile: ownKeyFile(variables) }
 }
 
 function hasKey(file: string | undefined): boolean {

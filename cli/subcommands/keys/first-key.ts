@@ -2,9 +2,8 @@
 
 import { existsSync } from 'node:fs'
 import { ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
-import { findOwnerKey } from '../../../src/host/system/owner-key.ts'
 import { UsageError } from '../../../src/index.ts'
-import { ownKeyFile, type SudoKeyFiles, sudoKeyFiles } from '../../../src/saved-key-file.ts'
+import { ownerKeyFiles, ownKeyFile, sudoKeyFiles } from '../../../src/saved-key-file.ts'
 import type { KeySettings } from '../../shared/key-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 
@@ -15,7 +14,7 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 export function refuseFirstKeyUnderSudo({ key }: KeySettings, io: ProcessIo): void {
   const { variables, args = [] } = io
   if (key !== undefined || existsSync(ownKeyFile(variables) ?? '')) return
-  const sudo = sudoKeyFiles(variables) ?? ownerKeyFiles(io)
+  const sudo = sudoKeyFiles(variables) ?? ownerKeyFiles(variables)
   if (sudo === undefined) return
 
   const { user, usersFile = '', rootsFile = 'FILE' } = sudo
@@ -30,10 +29,4 @@ export function refuseFirstKeyUnderSudo({ key }: KeySettings, io: ProcessIo): vo
       `  For programs that run as root: ${forRoot}`,
     ].join('\n'),
   )
-}
-
-/** A root shell names no user, but the owner of this command may have a key. */
-function ownerKeyFiles({ variables }: ProcessIo): SudoKeyFiles | undefined {
-  const found = findOwnerKey()
-  return found && { user: found.owner, usersFile: found.file, rootsFile: ownKeyFile(variables) }
 }

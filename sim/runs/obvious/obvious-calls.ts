@@ -1,6 +1,10 @@
 // The service that obvious programs serve and call.
 
-import { CallError, defineService, serve, use } from '../../../src/libraries/services/index.ts'
+import { use } from '../../../src/libraries/services/client.ts'
+import { CallError } from '../../../src/libraries/services/errors.ts'
+import type { ContextStore } from '../../../src/libraries/services/handlers.ts'
+import { startServing } from '../../../src/libraries/services/serve.ts'
+import { defineService } from '../../../src/libraries/services/service.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { CallLedger } from '../../checker/call-ledger.ts'
 import type { SimulatedNode } from '../../world/history.ts'
@@ -10,9 +14,12 @@ interface Counter {
 }
 
 const counter = defineService<Counter>('counter')
+/** The handler never asks for its context, whose store would need Node.js. */
+const contexts: ContextStore = { getStore: () => undefined, run: (_, act) => act() }
 
 export function serveCounter(lyre: Lyre, node: SimulatedNode, ledger: CallLedger): void {
-  serve(lyre, counter, { count: (number) => ledger.handleStart(node, number) })
+  const handlers: Counter = { count: (number) => ledger.handleStart(node, number) }
+  startServing(lyre, { service: counter, handlers, onError: undefined, contexts })
 }
 
 /** @returns a function that makes one call. */

@@ -4,8 +4,14 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Waiters } from '../../base/waiters.ts'
-import type { Reunion } from '../reunion.ts'
 import type { SendQueues } from './slow-peers.ts'
+
+/** The peers whose answers a node waits for after a sleep. */
+interface Reunion {
+  /** Undefined while it waits for none. */
+  readonly peers: object | undefined
+  awaits(uuid: Uuid): boolean
+}
 
 /** @param sender the name of the library's channel. */
 export function createSendQueues(

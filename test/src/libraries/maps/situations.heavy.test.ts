@@ -302,12 +302,12 @@ t.test('a holder that learns the time while it runs keeps its own entries', asyn
 
 t.test('a holder that learns after its boot how long it was off counts that time', async (t) => {
   const building = new Building(t)
-  const [office, first] = [await building.open('office'), await building.open('door')]
+  const office = await building.open('office')
+  let door = await building.open('door')
   await office.set('guest', 'Ada', { expiresMs: DAY_MS })
   await building.run(1_000)
   office.cut()
 
-  let door = first
   const values = []
   for (const _night of [1, 2]) {
     door.cut()
