@@ -3,17 +3,23 @@
 import { ARCHIVE_SERVICE } from '../../protocol/feeds/archive-lines.ts'
 import { compareTexts } from '../../src/base/sort-order.ts'
 import type { Lyre } from '../../src/index.ts'
-import { Rights } from '../../src/node/devices/rights.ts'
+import { type Actor, Rights } from '../../src/node/devices/rights.ts'
 import type { ArchiveRow } from '../shared/feeds.ts'
 import type { DescriptionRow, ServiceRow, SettingKey, SettingRight } from '../shared/operations.ts'
 
 export function mayTab(lyre: Lyre, action: 'call' | 'write', subject: string): boolean {
   const rights = Rights.of(lyre)
-  return rights.allows(
-    { device: rights.holder && { ...rights.holder, via: 'tab' } },
-    action,
-    subject,
-  )
+  return rights.allows(tabOf(rights), action, subject)
+}
+
+/** Why a tab may not call a method, and how to allow it. Undefined if it may. */
+export function objectionToCall(lyre: Lyre, method: string): string | undefined {
+  const rights = Rights.of(lyre)
+  return rights.objection(tabOf(rights), 'call', method)
+}
+
+function tabOf({ holder }: Rights): Actor {
+  return { device: holder && { ...holder, via: 'tab' } }
 }
 
 export function settingsOf(lyre: Lyre, rows: readonly DescriptionRow[]): SettingRight[] {

@@ -136,6 +136,13 @@ export class Rights {
       : !effectiveRights.isRevoked(device)
   }
 
+  /** Like allows(), with the text of refusal() in place of false. It never warns. */
+  objection(actor: Actor, right: Right, name: string): string | undefined {
+    const effectiveRights = this.#gate?.effectiveRights
+    if (effectiveRights === undefined || this.allows(actor, right, name)) return undefined
+    return explain(effectiveRights, actor, right, name)
+  }
+
   /** Whether an actor will be allowed something once the list is enforced. */
   hasRule({ device }: Actor, right: Right, name: string): boolean {
     return this.#gate?.effectiveRights.allows(device, right, name) ?? true

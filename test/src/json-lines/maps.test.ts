@@ -40,7 +40,12 @@ t.test('a tab gets the entries that have lost a conflict', async (t) => {
   const command = { type: 'mapConflicts', fields: { mapConflicts: 'doors' } }
   t.match(await building.until(new TabMaps(b.lyre).run(command)), {
     count: 1,
-    entries: [{ key: 'photo', value: { base64: 'YQ==' }, isBytes: true, writer: 'a' }],
+    first: [
+      {
+        kept: { writer: 'b' },
+        lost: { key: 'photo', value: { base64: 'YQ==' }, isBytes: true, writer: 'a' },
+      },
+    ],
   })
 })
 

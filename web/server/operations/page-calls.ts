@@ -6,7 +6,7 @@ import { useWithStartTimeout } from '../../../src/libraries/services/client.ts'
 import { isStream, leaveStream } from '../../../src/libraries/services/handlers.ts'
 import { CallError, defineService, methodOf } from '../../../src/libraries/services/index.ts'
 import { type CallReply, type Invocation, UNANSWERED, UNSENT } from '../../shared/operations.ts'
-import { mayTab } from '../tab-rights.ts'
+import { objectionToCall } from '../tab-rights.ts'
 import { readArguments, show } from './value-texts.ts'
 
 const TAB_CALLS_MAX = 8
@@ -141,8 +141,8 @@ export class PageCalls {
     signal: AbortSignal,
   ): Promise<unknown> {
     // A refusal by the callee would be a problem of the network, which all pages show.
-    if (!mayTab(this.#lyre, 'call', `${service}.${method}`))
-      throw new UsageError(`this page lacks the right to call ${service}.${method}`)
+    const objection = objectionToCall(this.#lyre, `${service}.${method}`)
+    if (objection !== undefined) throw new CallError('forbidden', objection)
     if (this.#lyre.device !== undefined) this.#keepCaller()
     const caller = await this.#ownCaller.borrow(node, signal)
     const timeoutMs = Math.floor(startBy - this.#lyre.clock.uptime())
