@@ -94,7 +94,7 @@ for (const [name, program] of [
 
 t.test('a crash names what a listener of the exit has set', async (t) => {
   const before = `let node; process.on('exit', () => node.set('mode', 1, { keepMs: 9_000 }))`
-  const after = "lyre.set('level', undefined); node = lyre; throw new Error('stuck')"
+  const after = "lyre.set('level', 0); node = lyre; throw new Error('stuck')"
   const { code, errors } = await runLone(t, { before, after })
   t.equal(code, 1)
   t.match(errors, 'the value of mode may be lost')

@@ -162,7 +162,11 @@ t.test('an error that a program does not catch fails the run, with its line', as
   for (const [where, main] of Object.entries(mains)) {
     const { failure } = await playProgram(main)
     const expected = { kind: 'error', check: 'ada does not throw', text: 'ada threw Error: boom' }
-    t.match(failure, { ...expected, program: 'ada', stack: /^at .*programs\.test\.ts:\d+/ }, where)
+    t.match(
+      failure,
+      { ...expected, program: 'ada', stack: /^at .*programs\.heavy\.test\.ts:\d+/ },
+      where,
+    )
   }
 })
 
@@ -179,7 +183,7 @@ t.test('a program that uses real I/O is told so', async (t) => {
     const { warnings } = await playProgram(main)
     t.match(
       warnings,
-      wholeList([/^ada uses real files at .*programs\.test\.ts:\d+.*Use the `disk`/]),
+      wholeList([/^ada uses real files at .*programs\.heavy\.test\.ts:\d+.*Use the `disk`/]),
     )
   }
 })
@@ -211,7 +215,7 @@ t.test('a program that compresses a stream is told that this takes real time', a
   const streaming = await playProgram(() => void createGzip().end('log'))
   t.match(
     streaming.warnings,
-    wholeList([/^ada uses real zlib streams at .*programs\.test\.ts:\d+.*gzip\(\)/]),
+    wholeList([/^ada uses real zlib streams at .*programs\.heavy\.test\.ts:\d+.*gzip\(\)/]),
   )
   const whole = await playProgram(() => gzip(gzipSync('log'), () => {}))
   t.same(whole.warnings, [])

@@ -95,7 +95,7 @@ t.test('the report leads to a request that was not awaited', async (t) => {
   }, [fault('fetch', 0, 5_000, { how: 'outage' })])
   t.match(
     storyOf({ type: 'ended', verdict }).join('\n'),
-    /ada sent POST https:\S+:\n +fetch\(\) at \S+simulated-fetch.test.ts:\d+:\d+ was not awaited, and reached no server\n +called at /,
+    /ada sent POST https:\S+:\n +fetch\(\) at \S+simulated-fetch.heavy.test.ts:\d+:\d+ was not awaited, and reached no server\n +called at /,
   )
 })
 

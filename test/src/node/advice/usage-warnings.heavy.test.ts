@@ -13,7 +13,7 @@ async function begin(t, options = {}) {
   const lyre = simulation.createLyre(options)
   const codes = []
   lyre.on('warning', ({ code, text }) => {
-    codes.push(/\(at .*usage-warnings\.test\.ts:\d+:\d+\)$/.test(text) ? code : text)
+    codes.push(/\(at .*usage-warnings\.heavy\.test\.ts:\d+:\d+\)$/.test(text) ? code : text)
   })
   await lyre.start()
   return { simulation, lyre, bell: nodes[0], codes }
