@@ -23,6 +23,8 @@ const LAST_MESSAGES_MS = 250
 const HELLO_AGAIN_MS = 1_500
 /** A connection that breaks this soon after its dial counts as a failed dial. */
 const SHORT_LIVED_MS = 50
+/** The least time between two dials whose connections work for a moment, and then break. */
+const REDIAL_MS = 250
 /** The exit causes after which unsent messages stay queued, in case the peer comes back. */
 const KEEPING: ReadonlySet<ExitCause> = new Set(['link', 'restart', 'sequence', 'stop'])
 
@@ -63,7 +65,9 @@ function handleOutboundLoss(
   } else if (peer.resumable) {
     state.trace({ type: 'link-lost', uuid: peer.uuid, reason: loss.reason })
     // A peer that closes each connection at once must not keep us busy.
-    if (state.now - peer.backoff.dialledAt < SHORT_LIVED_MS) state.dials.retry(peer)
+    const { dialledAt } = peer.backoff
+    if (state.now - dialledAt < SHORT_LIVED_MS) state.dials.retry(peer)
+    else if (state.now - dialledAt < REDIAL_MS) state.dials.waitUntil(peer, dialledAt + REDIAL_MS)
     else state.dials.retrySoon(peer)
   } else if (peer.inboundId === undefined) {
     state.end(peer, { cause: causeOf(state, peer), reason: loss.reason })

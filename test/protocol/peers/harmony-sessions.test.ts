@@ -459,6 +459,20 @@ t.test(
   },
 )
 
+t.test(
+  'connections that break soon are dialled four times a second (harmony.md 2.8)',
+  async (t) => {
+    const machine = met()
+    machine.lost(1)
+    const dialledAt = machine.now
+    machine.continue(2, 1)
+    machine.at(dialledAt + 100)
+    t.strictSame(machine.lost(2), [])
+    t.strictSame(machine.at(dialledAt + 249), [])
+    t.strictSame(machine.at(dialledAt + 250), ['dial 3 tcp://10.0.0.1:49152 again'])
+  },
+)
+
 t.test('a contact continues after an unconfirmed second HELLO (harmony.md 5.7)', async (t) => {
   const machine = met()
   const forgotten = { session: { continues: false, told: 0, read: 0 } }
