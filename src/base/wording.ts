@@ -4,12 +4,14 @@
 export const MESSAGE_LENGTH_MAX = 10_000
 
 const LINE_BREAK = /\r\n|[\n\v\f\r\x85\u2028\u2029]/
+const PRINTABLE_ASCII = /^[ -~]*$/
 
 /**
  * Makes one line of a text, with a mark for each line break. Removes other control characters and
  * those that change the direction of writing, and cuts a text that is too long.
  */
 export function sanitize(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
+  if (text.length <= lengthMax && PRINTABLE_ASCII.test(text)) return text
   const lines = text.slice(0, lengthMax + 2).split(LINE_BREAK)
   if (lines.at(-1) === '') lines.pop()
   const printable = lines
