@@ -478,17 +478,18 @@ export class Offer {
     const { signatures } = this.#hub
     const { isEnforced } = signatures
     const { at, plain, isRestored } = this.#hub.catalog.complete(this.#key, this.#version)
-    // A version that was only begun may never be offered again, so it holds back no restored one.
-    const latest = isRestored && !isEnforced ? record.complete : record.latest
     const id = plain?.id ?? this.id
+    const isKept = beforeReplacing !== undefined
+    // A kept folder that has this version waits for the rest of the later one.
+    const isWaiting = isKept && record.complete?.id === id
+    // A version that was only begun may never be offered again, so it holds back no other one.
+    const latest = isKept && !isWaiting && !isEnforced ? record.complete : record.latest
     if (latest === undefined || latest.id === id) return
     const right = this.#hub.rightFor(this.#key, this.#version)
     const mayGoBack = isOn(overwrite) && !isRestored
     const floor = signatures.floorOf(this.name, right, record.proofs)
     if (isEnforced ? at > (floor?.at ?? -1) : at >= latest.at || mayGoBack) return
     if (this.#hub.hasPublisher(this.#key, this.id)) return
-    // A kept folder that has this version waits for the rest of the later one.
-    const isWaiting = beforeReplacing !== undefined && record.complete?.id === id
     if (isWaiting || isNewer(this.#hub.newest(this.#key) ?? this.#version, this.#version)) {
       throw new OfferEndedError(`there is a newer version of ${this.name}`)
     }
