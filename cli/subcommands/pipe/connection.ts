@@ -142,6 +142,8 @@ export class PipeConnection {
         missedCount += event.count
       }
       write(eventToJson(event, Date.now()), unread)
+      // Room is a sign of reading only behind an output that is full, and not merely corked.
+      if (this.#options.output.writableNeedDrain) await new Promise(process.nextTick)
 
       const room = unread.ready()
       if (room === undefined) continue

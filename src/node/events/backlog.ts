@@ -77,7 +77,7 @@ export class Backlog implements Reader {
   handleTaken(count: number, bytes: number): void {
     this.bytes = bytes
     if (count <= this.#behindCount / 2 && bytes <= this.#behindBytes / 2) this.close()
-    else this.handleProgress()
+    else if (this.#isRead) this.handleProgress()
   }
 
   /** The reader has made progress with messages that it took earlier. */

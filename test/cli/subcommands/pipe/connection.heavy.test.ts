@@ -1,9 +1,12 @@
 /** `lyre pipe` with a program that does not read, and with slow peers, in virtual time. */
 
+import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { PassThrough } from 'node:stream'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { PipeConnection } from '../../../../cli/subcommands/pipe/connection.ts'
+import { openForwardedStream } from '../../../../src/node/node-internals.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 async function start(t: Test, options = {}) {
@@ -39,6 +42,30 @@ t.test('commands go on if no reply is read, and an overrun counts the dropped on
     break
   }
   t.equal(stallCount, 1)
+})
+
+t.test('a program that never reads holds no sender up, even after a burst', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  const [ada] = nodes
+  const pipe = simulation.createLyre()
+  pipe.join('X')
+  const events = openForwardedStream(pipe)
+  await simulation.runUntil(pipe.start())
+  await simulation.runUntil(ada.waitForPeers(1, { group: 'X' }))
+  const burst = () => {
+    for (let sent = 0; sent < 8_000; sent++) ada.shout('X', 'x')
+    return simulation.run(1_000)
+  }
+
+  await burst()
+  // A socket of the operating system takes this much without a reader.
+  const output = new PassThrough({ readableHighWaterMark: 200_000 })
+  const io = { output, errors: new PassThrough() }
+  new PipeConnection(pipe, events, { ...io, signal: new AbortController().signal })
+  await once(output, 'readable')
+  await nextTurn()
+  await burst()
+  await t.resolves(simulation.runUntil(ada.drained(), { timeoutMs: 1_000 }))
 })
 
 t.test('the last message gets the time that a slow link needs', async (t) => {
