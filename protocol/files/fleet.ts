@@ -37,6 +37,8 @@ export interface FleetStatus {
    * A hash of the path of the folder into which the node writes. It is the same after a restart.
    */
   readonly place?: number | undefined
+  /** The uuids of the publishers for which a kept folder has looked at its files. */
+  readonly checkedFor?: readonly unknown[] | undefined
   /** Whether the node will not try the failed version again. */
   readonly isFinal?: boolean | undefined
   /** A human-readable reason for the failure. */
@@ -65,8 +67,17 @@ export function placeOf(folder: string): number {
  * @returns undefined if it is invalid (fleet.md 2.1).
  */
 export function readStatus(value: unknown): FleetStatus | undefined {
-  const { state, id, has, place, isFinal, reason, entries, more }: Record<string, unknown> =
-    Object(value)
+  const {
+    state,
+    id,
+    has,
+    place,
+    checkedFor,
+    isFinal,
+    reason,
+    entries,
+    more,
+  }: Record<string, unknown> = Object(value)
   const known = STATES.find((one) => one === state)
   if (known === undefined || !isId(id)) return undefined
 
@@ -75,6 +86,7 @@ export function readStatus(value: unknown): FleetStatus | undefined {
     id,
     ...(isId(has) && { has }),
     ...(typeof place === 'number' && { place }),
+    ...(Array.isArray(checkedFor) && { checkedFor }),
   }
   if (known !== 'failed') return status
 

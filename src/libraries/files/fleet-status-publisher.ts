@@ -40,6 +40,10 @@ export class OwnStatuses {
     }))
   }
 
+  get(key: string): FleetStatus | undefined {
+    return this.#published.get(key)?.status
+  }
+
   /**
    * Publishes a status, which later publishers also receive. It truncates long texts and lists, and
    * never throws. Publish `fetching` before the first piece is offered: a node with all pieces and

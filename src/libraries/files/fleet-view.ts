@@ -113,9 +113,10 @@ export class FleetView {
   /** All machines, sorted by name. */
   list(): FleetMember[] {
     this.#follow()
-    const id = this.#seen?.id
+    const { key = '', id } = this.#seen ?? {}
+    const publisher = this.#hub.isSource(key) ? this.#hub.lyre.uuid : undefined
     const members = [...this.#records.values()].map(({ peer, status, transferred }) => {
-      const state = stateOf(status, id)
+      const state = stateOf(status, id, publisher)
       const { reason = '', entries = [], more = 0, isFinal = false } = status
       const isWhole = state === 'done' || state === 'trying'
       return {
@@ -241,8 +242,14 @@ export class FleetView {
 /**
  * A machine's state relative to the latest version. One that rolled back to it, after another
  * version failed, is `done`.
+ * @param publisher this node, if it publishes the version.
  */
-function stateOf(status: FleetStatus, latest: OfferId | undefined): FleetMember['state'] {
+function stateOf(
+  status: FleetStatus,
+  latest: OfferId | undefined,
+  publisher: Uuid | undefined,
+): FleetMember['state'] {
+  if (publisher !== undefined && status.checkedFor?.includes(publisher) === false) return 'behind'
   if (status.id === latest) return status.state
   return status.state === 'failed' && status.has === latest ? 'done' : 'behind'
 }

@@ -355,9 +355,14 @@ export class FilesHub {
     })
   }
 
+  /** The connected peers that publish a version. */
+  publishers(key: string, id: OfferId): HolderRecord[] {
+    return this.holders(key, id).filter(({ value }) => value.source)
+  }
+
   /** Whether the publisher of a version is connected and still offers it. */
   hasPublisher(key: string, id: OfferId): boolean {
-    return this.holders(key, id).some(({ value }) => value.source)
+    return this.publishers(key, id).length > 0
   }
 
   /** The keys of all offers of peers. */

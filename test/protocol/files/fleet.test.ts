@@ -19,7 +19,7 @@ t.test(
   async (t) => {
     const wrong = [null, 7, { id }, { state: 'asleep', id }, { state: 'done', id: 'a' }]
     for (const value of wrong) t.equal(readStatus(value), undefined)
-    const done = { state: 'done', id, has: id, place: 3 }
+    const done = { state: 'done', id, has: id, place: 3, checkedFor: ['0'.repeat(32)] }
     t.strictSame(readStatus({ ...done, reason: 'none' }), done)
     const odd = { state: 'failed', id, has: 1, place: '', reason: 1, entries: 'x', more: 0.5 }
     const bare = { state: 'failed', id, isFinal: false, reason: '', entries: [], more: 0 }

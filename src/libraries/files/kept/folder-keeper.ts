@@ -2,7 +2,12 @@
 // follow, and fetches it. Spec: files.md 7.
 
 import { replaces } from '../../../../protocol/files/ancestry.ts'
-import { isNewer, newestOf, type OfferValue } from '../../../../protocol/files/files.ts'
+import {
+  isNewer,
+  newestOf,
+  type OfferId,
+  type OfferValue,
+} from '../../../../protocol/files/files.ts'
 import {
   isOn,
   type Lyre,
@@ -15,12 +20,13 @@ import {
 import { OfferEndedError } from '../errors.ts'
 import type { FileStore } from '../file-store.ts'
 import { type FilesHub, filesOf } from '../hub.ts'
-import { internalsOfOffer, type Offer } from '../offer.ts'
+import { internalsOfOffer, Offer } from '../offer.ts'
 import { watchOffers } from '../offer-watcher.ts'
 import { warnOfOffer } from '../warnings.ts'
 import type { SavedVersion } from './kept-file.ts'
 import { LagWatch } from './lag-watch.ts'
 import type { KeepFolderOptions } from './options.ts'
+import { PublisherCheck } from './publisher-check.ts'
 import { loadRecord, type Place, recordedIdOf, restore } from './restoring.ts'
 import { restoredOf, SavedVersions } from './saved-versions.ts'
 
@@ -46,6 +52,7 @@ export class FolderKeeper {
   readonly #place: Place
   readonly #options: KeepFolderOptions
   readonly #saved: SavedVersions
+  readonly #publisherCheck: PublisherCheck
   /** By the key of their offer. */
   readonly #pursuits = new Map<string, Pursuit>()
   /** For each name, the id of the version that the program knows to be in place. */
@@ -66,6 +73,10 @@ export class FolderKeeper {
       delete: options.delete !== false,
     }
     this.#saved = new SavedVersions(this.#place)
+    this.#publisherCheck = new PublisherCheck(scope, {
+      isUnchanged: (key, id) => this.#isUnchanged(key, id),
+      fetchAgain: (key, id) => this.#fetchAgain(key, id),
+    })
     void this.#open(group)
   }
 
@@ -253,6 +264,20 @@ export class FolderKeeper {
     await this.#saved
       .saveComplete(key, internals.renew().version, await manifest())
       .catch(() => undefined)
+    this.#publisherCheck.confirm(key, offer.id)
+  }
+
+  async #isUnchanged(key: string, id: OfferId): Promise<boolean> {
+    const holding = this.#hub.holding(key, id)
+    return holding !== undefined && (await this.#saved.isUnchanged(holding))
+  }
+
+  #fetchAgain(key: string, id: OfferId): void {
+    const value = this.#pick(key)
+    if (value?.id !== id || this.#pursuits.has(key)) return
+    const offer = new Offer(this.#place.store, this.#hub, { key, value })
+    // It rejects only if the node stops.
+    this.#pursue(offer).catch(() => undefined)
   }
 
   /**

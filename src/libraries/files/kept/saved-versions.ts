@@ -41,6 +41,15 @@ export class SavedVersions {
     await this.save({ key, value, manifest, fingerprint })
   }
 
+  /** Whether no file of a complete version has changed since it was saved. */
+  async isUnchanged({
+    value,
+    manifest,
+  }: Pick<SavedVersion, 'value' | 'manifest'>): Promise<boolean> {
+    const fingerprint = await fingerprintOf(this.#place, decodeManifest(manifest))
+    return fingerprint === this.get(value.name)?.fingerprint
+  }
+
   /** Writes nothing if the file says the same already, because SD cards wear out. */
   save({ value, ...others }: SavedVersion): Promise<void> {
     const { store, folder } = this.#place

@@ -21,7 +21,12 @@ function createSite(t, links = {}) {
   const play = (name, options = {}) => {
     const node = boot(name)
     const onComplete = () => node.versions.push(node.read('playlist'))
-    keepFolder(node.lyre, 'MEDIA', { name: 'films', to: '/media', onComplete, ...options })
+    node.folder = keepFolder(node.lyre, 'MEDIA', {
+      name: 'films',
+      to: '/media',
+      onComplete,
+      ...options,
+    })
     return node
   }
 
@@ -135,6 +140,23 @@ t.test('a folder that has lost a file says so, until the version is shared again
   t.match(lyre.problems(), [{ code: 'folder-behind', text: /share films again/ }])
   await share({ playlist: 'winter', winter: 'snow' })
   t.same([lyre.problems(), versions], [[], ['winter']])
+})
+
+t.test('a new publisher counts a running folder as done only if it has all files', async (t) => {
+  const { simulation, boot, play, share } = createSite(t)
+  const fetchers = []
+  const [, emptied, closed] = ['whole', 'emptied', 'closed'].map((name) =>
+    play(name, { onFetch: () => fetchers.push(name) }),
+  )
+  await share({ playlist: 'winter', winter: 'snow' })
+  await simulation.runUntil(emptied.lyre.disk.rm('/media/films/winter'))
+  closed.folder.close()
+
+  const laptop = boot('laptop')
+  const again = await simulation.runUntil(publish(laptop.lyre, 'MEDIA', ['/films']))
+  await simulation.runUntil(() => again.fleet.filter(({ state }) => state === 'done').length === 3)
+  t.equal(emptied.read('winter'), 'snow')
+  t.same(fetchers.slice(3), ['emptied'])
 })
 
 t.test("a restored version never replaces a later one of the laptop's new name", async (t) => {
