@@ -20,7 +20,7 @@ export interface ClockEntry {
 export class ClockTimer implements ClockEntry {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
-  readonly run: () => void
+  run: () => void
 
   constructor(run: () => void) {
     this.run = run

@@ -127,14 +127,15 @@ function createClock(process: Process): Required<Clock> {
 class VirtualTimer implements Timer {
   readonly #clock: VirtualClock
   readonly #machine: SimulatedMachine
-  readonly #timer: ClockTimer
+  readonly #timer = new ClockTimer(ignore)
+  readonly #fire: () => void
   #at = Number.POSITIVE_INFINITY
   #stopCount = 0
 
   constructor(process: Process, clock: VirtualClock, callback: () => void) {
     this.#clock = clock
     this.#machine = process.machine
-    this.#timer = new ClockTimer(() =>
+    this.#fire = () =>
       process.run(() => {
         // After a pause, an earlier queued callback may have cancelled this timer.
         if (this.#at === Number.POSITIVE_INFINITY) return
@@ -143,14 +144,18 @@ class VirtualTimer implements Timer {
         // during sleep.
         if (stopCount > this.#stopCount && process.now < this.#at) this.set(this.#at)
         else callback()
-      }),
-    )
+      })
     process.addTimer(this.#timer)
   }
 
   set(at: number): void {
     this.#at = at
     this.#stopCount = this.#machine.clock.stopCount
+    // The clock keeps a cancelled entry until its former time, and would keep a stopped node with
+    // it.
+    this.#timer.run = at === Number.POSITIVE_INFINITY ? ignore : this.#fire
     this.#clock.set(this.#timer, this.#machine.clock.us(at))
   }
 }
+
+function ignore(): void {}
