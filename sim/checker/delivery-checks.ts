@@ -20,6 +20,8 @@ interface SentMessage {
   readonly group: string
   /** Whether it is a whisper in a channel, which its sender withdraws when the receiver exits. */
   readonly isWithdrawable: boolean
+  /** Withdraws it within a session too, as for a call that times out while it waits. */
+  readonly signal?: { readonly aborted: boolean } | undefined
   readonly sender: CheckedNode
   /** The sender's session with the receiver. Undefined before `enter` or after `exit`. */
   readonly session: KnownPeer | undefined
@@ -41,7 +43,7 @@ class SentMessages {
   missingCount = 0
   /** The sum of `lost` in the sender's `exit` events for this receiver. */
   lostCount = 0
-  /** Withdrawable messages that had not arrived at those exits. No `lost` has to count them. */
+  /** Withdrawable messages that have not arrived. No `lost` has to count them. */
   withdrawableCount = 0
   /**
    * Whether the sender may have dropped messages without an exit, because the receiver was away for
@@ -75,7 +77,7 @@ class Account {
    */
   excusedCount = 0
   lostCount = 0
-  /** Messages that the node may have withdrawn at an exit, so that they do not count as sent. */
+  /** Messages that the node may have withdrawn, so that they do not count as sent. */
   withdrawableCount = 0
   /** Copies of shouts that a full queue refused. */
   refusedCount = 0
@@ -172,7 +174,7 @@ export class MessageChecks {
 
   #whisper(
     node: CheckedNode,
-    { uuid, content, count }: Extract<Action, { type: 'whisper' }>,
+    { uuid, content, count, signal }: Extract<Action, { type: 'whisper' }>,
   ): void {
     if (count === 0) return
     if (isOfLog(content[0])) {
@@ -180,7 +182,7 @@ export class MessageChecks {
       return
     }
     const isWithdrawable = isInChannel(content)
-    this.#send(node, uuid, { hash: hashOf(content), group: '', isWithdrawable })
+    this.#send(node, uuid, { hash: hashOf(content), group: '', isWithdrawable, signal })
   }
 
   #shout(node: CheckedNode, { group, content, count }: Extract<Action, { type: 'shout' }>): void {
@@ -206,7 +208,7 @@ export class MessageChecks {
   #send(
     sender: CheckedNode,
     to: Uuid,
-    { hash, group, isWithdrawable }: Pick<SentMessage, 'hash' | 'group' | 'isWithdrawable'>,
+    { hash, group, isWithdrawable, signal }: Omit<SentMessage, 'at' | 'sender' | 'session'>,
   ): void {
     const conversation = this.#conversationOf(sender.uuid, to)
     const session = sender.sessions.get(to)
@@ -215,6 +217,7 @@ export class MessageChecks {
       at: this.#clock.now,
       group,
       isWithdrawable,
+      signal,
       sender,
       session,
     })
@@ -302,7 +305,13 @@ export class MessageChecks {
     }
     account.missingCount++
     conversation.missingCount++
-    return true
+
+    // An exit has already counted the withdrawable messages of its session.
+    const isOfSession = message.session === sender.sessions.get(receiver.uuid)
+    if (!isOfSession || !message.signal?.aborted) return true
+    account.withdrawableCount++
+    conversation.withdrawableCount++
+    return false
   }
 
   #reportGap(node: CheckedNode, peer: CheckedNode, { group, at }: SentMessage): void {
@@ -351,7 +360,7 @@ export class MessageChecks {
         if (!receiver?.isAwake || arrivedAt > since) continue
         const waits = ({ at, group, sender, session }: SentMessage) =>
           at >= enteredAt && at <= since && group === '' && session === sender.sessions.get(to)
-        const oldest = messages.slice(next).find(waits)
+        const oldest = messages.slice(next).find((one) => waits(one) && !one.signal?.aborted)
         if (oldest?.session === undefined || !oldest.sender.isAwake) continue
         yield [oldest.sender, receiver, Math.max(oldest.at, arrivedAt)]
       }

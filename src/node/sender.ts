@@ -228,11 +228,12 @@ export class Sender {
     group: string | undefined,
     content: Frames,
     count: number,
+    signal?: SendOptions['signal'],
   ): void {
     this.#node.hooks?.handleAction(
       uuid === undefined
         ? { type: 'shout', group: group as string, content, count }
-        : { type: 'whisper', uuid, content, count },
+        : { type: 'whisper', uuid, content, count, signal },
     )
   }
 
@@ -274,7 +275,7 @@ export class Sender {
       uuid === undefined
         ? harmony.shout(group as string, frames, now, isTracked, library)
         : harmony.whisper(uuid, frames, now, how.signal, isTracked, library)
-    if (hooks !== undefined) this.#showSent(uuid, group, frames, count)
+    if (hooks !== undefined) this.#showSent(uuid, group, frames, count, how.signal)
 
     if (isTracked && messages.waiting + messages.dropped + messages.lost > unsentCount) {
       copies?.afterQueueing(frames as Uint8Array[], content)

@@ -544,6 +544,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'drops the messages that wait for a loop when it stops',
     breaks: ['I27'],
     workload: 'obvious',
+    seeds: [7, 9],
     make: () =>
       wrap(EventStream.prototype, 'end', (original, self: EventStream) => {
         const isFirst = !ended.has(self)
@@ -567,12 +568,14 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'lets no loop finish after a signal',
     breaks: ['I28'],
     workload: 'obvious',
+    seeds: [6, 9],
     make: () => wrap(EventStream.prototype, 'waitingMessages', () => []),
   },
   {
     name: 'takes a signal for a call of stop()',
     breaks: ['I28'],
     workload: 'obvious',
+    seeds: [6, 9],
     make: () => wrap(Lifecycle.prototype, 'noteSignal', () => {}),
   },
   {
@@ -600,6 +603,7 @@ export const MUTANTS: readonly Mutant[] = [
     breaks: ['I30'],
     workload: 'obvious',
     faults: 'partition',
+    seeds: [6, 9],
     make: () =>
       wrap(LogBatchSender.prototype, 'handleSubscription', (original, _, args) => {
         const [uuid, subscription, instant] = args

@@ -186,4 +186,13 @@ export const SEEDS: readonly KeptSeed[] = [
     wifi: { standard: 'n', basicRateMbps: 24, broadcastLoss: 0.1 },
     found: 'node: PINGs in parts kept it from learning that a peer spoke over its connection',
   },
+  {
+    seed: 4,
+    workload: 'obvious',
+    faults: 'partition',
+    fidelity: 'message',
+    nodes: 6,
+    ms: 150_000,
+    found: 'checker: a call that had timed out in its queue counted as lost',
+  },
 ]

@@ -24,6 +24,8 @@ export type Action =
       readonly uuid: Uuid
       readonly content: Frames
       readonly count: number
+      /** If it is aborted while the message waits, the message never leaves. */
+      readonly signal?: { readonly aborted: boolean } | undefined
     }
   | {
       readonly type: 'shout'
