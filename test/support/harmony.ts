@@ -139,6 +139,7 @@ export function line(effect: Deed): string {
       return `trace ${effect.trace.type}`
     case 'check-waits':
     case 'stuck':
+    case 'unsent-calls':
       return effect.type
     default:
       return isEvent(effect) ? event(effect) : `${effect.type} ${effect.connection}`
