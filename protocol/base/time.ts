@@ -16,3 +16,15 @@ export const EARLY_SHARE = 0.1
 export function isAlmostDue(now: number, dueAt: number, intervalMs: number): boolean {
   return now >= dueAt - EARLY_SHARE * intervalMs
 }
+
+/** Larger than the floating-point error of adding two times, but too small to notice. */
+const ROUNDING_MS = 0.001
+
+/**
+ * A deadline on a clock that is `aheadMs` ahead. It is rounded up, because a timer that fires a
+ * fraction too early would be set for the same time again.
+ */
+export function shiftDeadline(at: number, aheadMs: number): number {
+  const shiftedAt = at + aheadMs
+  return shiftedAt - aheadMs < at ? shiftedAt + ROUNDING_MS : shiftedAt
+}

@@ -3,12 +3,10 @@
 // rule has to know about sleep.
 // Spec: harmony.md 4.7.
 
-import { NEVER } from '../../base/time.ts'
+import { NEVER, shiftDeadline } from '../../base/time.ts'
 
 /** If the regular check is more than this late, the node is assumed to have slept. */
 const LATE_MS = 1_000
-/** Larger than the floating-point error of adding two times, but too small to notice. */
-const ROUNDING_MS = 0.001
 
 /** Converts between the caller's clock and a clock that stops while the process is suspended. */
 export class AwakeClock {
@@ -60,7 +58,6 @@ export class AwakeClock {
 
   /** Converts a time on this clock to the caller's clock. */
   toCaller(at: number): number {
-    const callerAt = at + this.#sleptMs
-    return callerAt - this.#sleptMs < at ? callerAt + ROUNDING_MS : callerAt
+    return shiftDeadline(at, this.#sleptMs)
   }
 }

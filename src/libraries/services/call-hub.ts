@@ -2,7 +2,7 @@
 // Spec: calls.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { NEVER } from '../../../protocol/base/time.ts'
+import { NEVER, shiftDeadline } from '../../../protocol/base/time.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { Callee, type IncomingCall } from '../../../protocol/services/callee.ts'
 import { Caller, type CallRequest, type OutgoingCall } from '../../../protocol/services/caller.ts'
@@ -540,7 +540,9 @@ export class Hub {
     // A stopped node sets no timer for expiring remembered calls, because it would keep the process
     // alive.
     const forgetAt =
-      this.lyre.state === 'stopped' ? NEVER : this.#callee.pollTimeout() - this.#time.sleptMs
+      this.lyre.state === 'stopped'
+        ? NEVER
+        : shiftDeadline(this.#callee.pollTimeout(), -this.#time.sleptMs)
     this.#timer.by(Math.min(this.#caller.pollTimeout(), forgetAt))
   }
 }

@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { Path } from '../../../protocol/base/plain-data.ts'
-import { NEVER } from '../../../protocol/base/time.ts'
+import { NEVER, shiftDeadline } from '../../../protocol/base/time.ts'
 import type { KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { type OwnEntry, OwnValues, outlivesNode } from '../../../protocol/values/own-values.ts'
@@ -482,7 +482,7 @@ export class Values {
    * expiry earlier.
    */
   #forget(changes: readonly ValueChange[]): void {
-    this.#timer.set(this.#theirs.pollTimeout() - this.#node.time.sleptMs)
+    this.#timer.set(shiftDeadline(this.#theirs.pollTimeout(), -this.#node.time.sleptMs))
     this.#notify(changes)
   }
 

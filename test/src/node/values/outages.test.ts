@@ -92,6 +92,18 @@ t.test('a kept value expires while its reader sleeps', async (t) => {
   t.strictSame(door.values('motion'), [])
 })
 
+t.test('kept values expire after a sleep, however their times are rounded', async (t) => {
+  const { simulation, sensor, door } = await meet(t)
+  for (let index = 0; index < 100; index++)
+    sensor.set(`motion/${index}`, 1, { keepMs: 10_000 + 237 * index })
+  await simulation.runUntil(sensor.stop())
+  simulation.pause(door, { by: 'suspend' })
+  await simulation.run(1_211.137)
+  simulation.resume(door)
+  await simulation.run(40_000)
+  t.strictSame(door.values('motion/*'), [])
+})
+
 t.test('a stop does not wait for the deletion of a value without keepMs', async (t) => {
   const { simulation, sensor } = await meet(t)
   const warnings = []
