@@ -122,7 +122,23 @@ export class Storm {
     if (!disk.paths().some((path) => path.startsWith('/state')))
       disk.isFull = disk.isReadOnly = false
     machine.lyre = this.#node(machine.name, { state: '/state' })
+    machine.bootedAt = this.#simulation.now
+    this.#noteWrongClocks()
     this.#watch(openMap(machine.lyre, 'doors').then((map) => Object.assign(machine, { map })))
+  }
+
+  /**
+   * After a reboot, a holder cannot tell a clock that was set from the time that it was off. So it
+   * may end an entry whose time has passed on that clock (maps.md 8.5).
+   */
+  #noteWrongClocks() {
+    const { now } = this.#simulation
+    for (const { lyre, bootedAt } of this.#machines) {
+      for (const write of lyre === undefined ? [] : this.#writes.values()) {
+        if (bootedAt >= write.at && lyre.clock.wall() >= write.wallEndsAt)
+          write.endsAt = Math.min(write.endsAt, now)
+      }
+    }
   }
 
   #cut(machine) {
@@ -189,11 +205,14 @@ export class Storm {
     const key = random.pick(KEYS)
     const before = (await map.review()).find((entry) => entry.key === key)
     const replaced = before && this.#writes.get(idOf(before))
-    const id = idOf({ key, writer: lyre.name, writtenAt: Math.max(0, lyre.clock.wall()) })
+    const writtenAt = Math.max(0, lyre.clock.wall())
+    const id = idOf({ key, writer: lyre.name, writtenAt })
     const isDelete = random.below(3) === 0
     const expiresMs = random.pick([Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 15_000])
-    const endsAt = isDelete ? 0 : this.#simulation.now + expiresMs
-    const write = { key, id, endsAt, replaces: replaced ? [replaced.id, ...replaced.replaces] : [] }
+    const at = this.#simulation.now
+    const endsAt = isDelete ? 0 : at + expiresMs
+    const replaces = replaced ? [replaced.id, ...replaced.replaces] : []
+    const write = { key, id, at, endsAt, wallEndsAt: writtenAt + expiresMs, replaces }
     // A clock that stands before 1970 gives two writes the same id.
     if (this.#writes.has(id)) return undefined
     this.#writes.set(id, write)
@@ -237,6 +256,7 @@ export class Storm {
   /** No node shows less than it has stored or confirmed, and nothing expires early. */
   async #check() {
     assert.deepEqual(this.#errors, [])
+    this.#noteWrongClocks()
     for (const { name, map, stored } of this.#machines) {
       if (map === undefined) continue
       const entries = await map.review()
