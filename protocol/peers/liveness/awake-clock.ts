@@ -58,6 +58,6 @@ export class AwakeClock {
 
   /** Converts a time on this clock to the caller's clock. */
   toCaller(at: number): number {
-    return shiftDeadline(at, this.#sleptMs)
+    return this.#sleptMs === 0 ? at : shiftDeadline(at, this.#sleptMs)
   }
 }
